@@ -527,7 +527,11 @@ let allTargets: [Target] =
       ],
       swiftSettings: swiftSettings),
     .testTarget(name: "SchemasTests", dependencies: ["Schemas", "TestSupport"], swiftSettings: swiftSettings),
-    .testTarget(name: "BasicsTests", dependencies: ["Basics", "TestSupport"], swiftSettings: swiftSettings),
+    // All tests are linked into one program, so one target brings this for all. The scripts set their own limits.
+    .target(name: "CTestDefaults", path: "Tests/CTestDefaults"),
+    .testTarget(
+      name: "BasicsTests", dependencies: ["Basics", "TestSupport"] + (chosenTargets == nil ? ["CTestDefaults"] : []),
+      swiftSettings: swiftSettings),
     .testTarget(
       name: "AuthorizationTests", dependencies: ["Authorization", "Basics", "TestSupport"], swiftSettings: swiftSettings
     ),
@@ -678,6 +682,6 @@ let package = Package(
     ?? libraries.map { .package(url: $0.url, from: $0.version, traits: $0.traits) },
   targets: declaredTargets,
   swiftLanguageModes: [.v6],
-  // BoringSSL's, because `hack/quick` gives all C++ one precompiled header.
+  // BoringSSL's, because `hack/toolchain.sh` gives all C++ one precompiled header.
   cxxLanguageStandard: .cxx17
 )

@@ -6,7 +6,8 @@ import Testing
 @testable import Archive
 @testable import S3
 
-@Suite struct S3StoreTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct S3StoreTests {
   private func withStore(_ variables: [String: String], _ body: (S3Store) async throws -> Void) async throws {
     let variables = StandIn.isolation.merging(variables) { $1 }
     try await S3Store.with(S3Location("s3://backups/a b&é") { variables[$0] }, environment: { variables[$0] }, body)

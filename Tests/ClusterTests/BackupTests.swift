@@ -3,7 +3,10 @@ import TestSupport
 import Testing
 
 /// One real node with an archive.
-@Suite(.enabled(if: Python.isInstalled, "run 'make deps'")) struct BackupTests {
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+  .enabled(if: Python.isInstalled, "run 'make deps'")) struct BackupTests
+{
   private static let url = "s3://backups/logs"
 
   private let s3: S3Server

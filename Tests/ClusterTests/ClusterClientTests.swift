@@ -2,7 +2,9 @@ import TestSupport
 import Testing
 
 /// The client of the cluster tests: that it finds what it is for, and that it works with a real server.
-@Suite(.enabled(if: GoProgram.isBuildable, "\(GoProgram.requirement)"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+  .enabled(if: GoProgram.isBuildable, "\(GoProgram.requirement)"))
 struct ClusterClientTests {
   @Test("its own tests pass: on clusters that break promises, and of the checker against a general search")
   func ownTests() async throws {

@@ -3,7 +3,8 @@ import TestSupport
 import Testing
 
 /// The page of `logctl console`.
-@Suite struct ConsoleTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct ConsoleTests {
   private struct State: Decodable {
     struct Cluster: Decodable {
       struct Member: Decodable {

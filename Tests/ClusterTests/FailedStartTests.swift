@@ -3,7 +3,8 @@ import TestSupport
 import Testing
 
 /// Tests the message printed when `logd` does not start: one line, with what was wrong, where, and what to do.
-@Suite struct FailedStartTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct FailedStartTests {
   private let directory: TemporaryDirectory
 
   init() throws { directory = try TemporaryDirectory() }

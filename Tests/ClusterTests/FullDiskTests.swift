@@ -3,7 +3,9 @@ import TestSupport
 import Testing
 
 /// Nodes whose disks their producers have filled.
-@Suite(.serialized, .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), .serialized,
+  .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
 struct FullDiskTests {
   private static let arguments = [
     "--max-store-bytes", "4MiB", "--max-record-bytes", "64KiB", "--max-batch-bytes", "64KiB", "--preallocation-bytes",

@@ -3,7 +3,9 @@ import TestSupport
 import Testing
 
 /// A client that is not ours: Python's grpcio with stubs generated from proglog's own fields.
-@Suite(.enabled(if: Python.isInstalled, "needs the packages that `make deps` puts into .venv"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+  .enabled(if: Python.isInstalled, "needs the packages that `make deps` puts into .venv"))
 struct GRPCInteroperationTests {
   @Test("grpcio with proglog's stubs produces and consumes, unary and streaming, and gets error details")
   func grpcio() async throws {

@@ -3,7 +3,8 @@ import TestSupport
 import Testing
 
 /// Data directories that each version of the format left, as clusters of one.
-@Suite struct GoldenLogTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct GoldenLogTests {
   private static let golden = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Golden")
   private static let settings = [
     "--node-name", "golden", "--max-store-bytes", "4KiB", "--max-record-bytes", "1KiB", "--max-batch-bytes", "1KiB",

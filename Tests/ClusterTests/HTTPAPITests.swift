@@ -3,7 +3,8 @@ import TestSupport
 import Testing
 
 /// The HTTP/JSON API of a real `logd`, used by a real curl.
-@Suite struct HTTPAPITests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct HTTPAPITests {
   @Test("the sources' curl lines work as they stand, also after kill -9 and a restart")
   func curlLines() async throws {
     let directory = try TemporaryDirectory()

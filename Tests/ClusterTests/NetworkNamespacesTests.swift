@@ -2,7 +2,9 @@ import TestSupport
 import Testing
 
 /// The network that tests cut.
-@Suite(.enabled(if: NetworkNamespaces.isAvailable, "\(NetworkNamespaces.requirement)"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+  .enabled(if: NetworkNamespaces.isAvailable, "\(NetworkNamespaces.requirement)"))
 struct NetworkNamespacesTests {
   /// Prints every datagram that comes to an address.
   private static let receiver = """

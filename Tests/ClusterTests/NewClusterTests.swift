@@ -3,7 +3,8 @@ import TestSupport
 import Testing
 
 /// Tests a cluster in its first minutes: its version, and topics that are used before they are created.
-@Suite struct NewClusterTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct NewClusterTests {
   private func logctl(
     _ command: String, at node: LogdProcess
   ) async throws -> (status: Int32, output: String, errors: String) {

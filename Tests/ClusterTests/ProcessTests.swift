@@ -3,7 +3,8 @@ import TestSupport
 import Testing
 
 /// How `logd` starts and ends, as a shell or a kubelet sees it.
-@Suite struct ProcessTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct ProcessTests {
   struct WrongSetting: Sendable, CustomTestStringConvertible {
     var arguments: [String] = []
     var environment: [String: String] = [:]

@@ -4,7 +4,9 @@ import Testing
 
 /// Runs the first examples of the README and of the manual as they are printed. Each gets a host of its own, because they use the
 /// default ports.
-@Suite(.enabled(if: NetworkNamespaces.isAvailable, "\(NetworkNamespaces.requirement)"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+  .enabled(if: NetworkNamespaces.isAvailable, "\(NetworkNamespaces.requirement)"))
 struct QuickStartTests {
   private struct Step {
     var command: String

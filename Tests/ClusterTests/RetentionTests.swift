@@ -3,7 +3,8 @@ import TestSupport
 import Testing
 
 /// Tests which records a node deletes, and lookup by time in the rest.
-@Suite struct RetentionTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct RetentionTests {
   private struct Offsets: Decodable, Equatable {
     var offset: Int
     var start: Int

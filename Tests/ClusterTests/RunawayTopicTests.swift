@@ -3,7 +3,9 @@ import TestSupport
 import Testing
 
 /// A topic fills the disks behind another one that must stay, and is deleted.
-@Suite(.serialized, .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), .serialized,
+  .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
 struct RunawayTopicTests {
   private static let arguments = ["--max-store-bytes", "2MiB", "--retention-interval", "200ms"]
   /// 10 MiB of it must stay free.

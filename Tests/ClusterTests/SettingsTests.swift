@@ -5,7 +5,8 @@ import Testing
 @testable import Logd
 
 /// Every setting on its whole way: through the command line of a real `logd`, which says what it has understood.
-@Suite struct SettingsTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct SettingsTests {
   enum Source: CaseIterable { case flag, variable, file }
 
   /// Another value than the default, as `--check-config` prints it. Whoever adds a setting is asked for one here.

@@ -2,7 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite struct SignalTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct SignalTests {
   @Test("two signals at once, as from timeout or a shell, are one wish to stop")
   func simultaneous() async throws {
     let directory = try TemporaryDirectory()

@@ -3,7 +3,9 @@ import TestSupport
 import Testing
 
 /// Traces as a collector gets them that is made of OpenTelemetry's own protos.
-@Suite(.serialized, .enabled(if: Python.isInstalled, "needs the packages that `make deps` puts into .venv"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), .serialized,
+  .enabled(if: Python.isInstalled, "needs the packages that `make deps` puts into .venv"))
 struct TraceTests {
   private struct Ports: Decodable {
     var grpc: Int

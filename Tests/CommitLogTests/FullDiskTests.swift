@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import CommitLog
@@ -42,7 +43,8 @@ private final class SmallFileSystem: Sendable {
 }
 
 @Suite(
-  "Full disk", .enabled(if: geteuid() == 0, "needs root, to mount a small file system"))
+  "Full disk", .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+  .enabled(if: geteuid() == 0, "needs root, to mount a small file system"))
 struct FullDiskTests {
   private static let configuration = Log.Configuration(
     maximumStoreBytes: 32 << 10, maximumIndexBytes: 4096, preallocationBytes: 8192, reserveBytes: 16 << 10)

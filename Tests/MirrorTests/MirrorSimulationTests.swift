@@ -20,6 +20,7 @@ import Testing
   }
 
   @Test(
+    .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
     arguments: [
       (.startJumpsOnResume, "4:"), (.idleStartStays, "1:"), (.cannotSkip, "1:"), (.offsetBeyondEnd, "4:"),
       (.cutUnnoticed, "1:"),

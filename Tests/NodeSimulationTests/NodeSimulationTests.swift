@@ -85,7 +85,9 @@ struct NodeSimulationTests {
     #expect(try SoundRun.check(RunPlan(seed: 1)).fingerprint != outcome.fingerprint)
   }
 
-  @Test("a fault planted in the server is found", arguments: plantedFaults)
+  @Test(
+    "a fault planted in the server is found", .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+    arguments: plantedFaults)
   func planted(fault: PlantedNodeFault) async throws {
     let start = RunPlan(seed: 0, producerPairs: fault == .producerNotRemembered ? Self.fewProducerPairs : nil)
     let plan = try await PinnedSeeds.shared.find(fault.rawValue, in: "node fault", from: start) {
@@ -125,7 +127,9 @@ struct NodeSimulationTests {
     try await SoundRun.meet(situations, in: "tiering", from: RunPlan(seed: 0, isTiered: true))
   }
 
-  @Test("a fault planted in tiering is found", arguments: PlantedTierFault.allCases)
+  @Test(
+    "a fault planted in tiering is found", .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+    arguments: PlantedTierFault.allCases)
   func planted(fault: PlantedTierFault) async throws {
     try await PlantedRun.find(fault.rawValue, in: "tiering fault", from: RunPlan(seed: 0, isTiered: true)) { plan in
       try PlantedTierFault.$planted.withValue(fault) { try World.run(plan) }

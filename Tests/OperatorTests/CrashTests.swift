@@ -11,7 +11,8 @@ import Testing
 ///
 /// One undisturbed run is looked at before and after each of its requests: what a dead operator leaves behind is the cluster as
 /// it was at that moment, and nothing else.
-@Suite struct OperatorCrashTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct OperatorCrashTests {
   enum Caches: CaseIterable {
     case fresh
     /// Each lags behind for up to a minute, changes are missed, and are told twice.

@@ -6,7 +6,9 @@ import Testing
 @testable import RPCServer
 
 /// Clients that have no code in common with ours: Python's grpcio, which stands on grpc-core, and grpc-go.
-@Suite("Interoperation", .serialized, .timeLimit(.minutes(5)))
+@Suite(
+  "Interoperation", .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), .serialized,
+  .timeLimit(.minutes(5)))
 struct InteropTests {
   static let packageRoot = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent()

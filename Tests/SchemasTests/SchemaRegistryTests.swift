@@ -23,7 +23,7 @@ struct SchemaRegistryTests {
         stub.stopped.wait()
       """
     let process = try ChildProcess(
-      "\(root)/.venv/bin/python3", ["-Bc", script], environment: ["PYTHONPATH": "\(root)/Tests/ClusterTests/Python"])
+      "/usr/bin/env", ["python3", "-Bc", script], environment: ["PYTHONPATH": "\(root)/Tests/ClusterTests/Python"])
     defer { process.send(SIGKILL) }
     let url = try await eventually("the stub listens") { process.output.lastWholeLine }
     var settings = RegistrySettings(url: String(url), timeout: .seconds(120))

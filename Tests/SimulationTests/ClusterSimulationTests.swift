@@ -89,7 +89,7 @@ struct ClusterSimulationTests {
   /// Seeds that found them; those whose bug the core's own invariants find first, by ending the process, are left to
   /// `simulate cluster --planted all`.
   @Test(
-    "a bug planted in the core is found",
+    "a bug planted in the core is found", .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
     arguments: [
       PlantedBug.voteForgottenOnStepDown, .voteAnsweredBeforeDurable, .acknowledgedBeforeFlush, .nonVoterCounts,
       .leaderCountsUnflushed, .stalePreVoteCounts, .earlierTermCommittedByCounting, .staleVoteInRaisedTerm,
@@ -106,7 +106,9 @@ struct ClusterSimulationTests {
 
   /// Longer runs, and only those in which a disk loses entries: an election has to follow before everything heals.
   @Test(
-    "a bug planted in what follows a loss of entries is found", arguments: [PlantedBug.lossIgnored, .matchNeverLowered])
+    "a bug planted in what follows a loss of entries is found",
+    .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+    arguments: [PlantedBug.lossIgnored, .matchNeverLowered])
   func plantedLossBug(_ bug: PlantedBug) async throws {
     try await find(bug) { seed in
       let plan = ClusterPlan(seed: seed, events: Self.events * 6)

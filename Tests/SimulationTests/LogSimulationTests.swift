@@ -32,7 +32,9 @@ struct LogSimulationTests {
     #expect(first.lines == second.lines && first.lines.count > 20)
   }
 
-  @Test("a mistake made on purpose is found", arguments: PlantedDefect.allCases)
+  @Test(
+    "a mistake made on purpose is found", .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+    arguments: PlantedDefect.allCases)
   func plantedDefect(_ defect: PlantedDefect) async throws {
     var options = Self.short
     // Crashes alone are to find it.

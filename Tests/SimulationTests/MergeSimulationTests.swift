@@ -1,6 +1,7 @@
 import MergeSimulator
 import PlantedFaults
 import SimulatorCore
+import TestSupport
 import Testing
 
 @Suite struct MergeSimulationTests {
@@ -19,7 +20,9 @@ import Testing
   }
 
   /// No simulation writes two billion records; `CompactionTests` finds the narrow difference.
-  @Test(arguments: PlantedMergeFault.allCases.filter { $0 != .narrowDifference })
+  @Test(
+    .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+    arguments: PlantedMergeFault.allCases.filter { $0 != .narrowDifference })
   func `A planted fault is found`(fault: PlantedMergeFault) async throws {
     let seed = try await PinnedSeeds.shared.find(fault.rawValue, in: "merge fault", from: UInt64(0)) { seed in
       await PlantedMergeFault.$planted.withValue(fault) { (try? await MergeSimulation.run(seed: seed)) == nil }

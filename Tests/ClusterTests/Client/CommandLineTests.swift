@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// `logctl` against a real server, as people use it.
-@Suite("logctl and a server")
+@Suite("logctl and a server", .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
 struct CommandLineTests {
   private func logctl(
     _ arguments: [String], input: Data? = nil

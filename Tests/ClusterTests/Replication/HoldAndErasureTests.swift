@@ -17,7 +17,8 @@ private let quick = ["--retention-interval", "100ms", "--max-store-bytes", "128K
 private let versions = ["3", newestClusterVersion]
 private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count: 1000))\n" }.joined()
 
-@Suite struct HoldTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct HoldTests {
   @Test(arguments: versions)
   func `A hold outlasts a crash of all and a leader that was away, until it is ended`(version: String) async throws {
     try await LogdCluster.with(3, arguments: quick + ["--initial-cluster-version", version]) { cluster in
@@ -102,7 +103,8 @@ private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count
   }
 }
 
-@Suite struct ErasureTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct ErasureTests {
   /// Leaves a removed record of each kind among far more that stay.
   private func remove(_ word: String, at addresses: String, between: () async throws -> Void = {}) async throws {
     for topic in ["\(word)-gone", "\(word)-brief", "\(word)-keys --cleanup compact"] {

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Clusters of real processes, one at a time: each has several servers and their clients.
-@Suite(.serialized) struct ReplicationTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), .serialized) struct ReplicationTests {
   /// `make cluster-faults ROUNDS=100` runs more of each, and asks for more.
   static let rounds = ProcessInfo.processInfo.environment["PROGLOG_CLUSTER_ROUNDS"].flatMap(Int.init)
   /// Another one in each big run; a failure prints it.

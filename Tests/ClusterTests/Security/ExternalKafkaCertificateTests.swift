@@ -3,7 +3,8 @@ import ProgLogClient
 import TestSupport
 import Testing
 
-@Suite struct ExternalKafkaCertificateTests {
+@Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+struct ExternalKafkaCertificateTests {
   @Test("Kafka's external port presents its own certificate once that exists, renews it, and admits only our clients")
   func certificate() async throws {
     let (security, files) = (try await ClusterSecurity(), try TemporaryDirectory())

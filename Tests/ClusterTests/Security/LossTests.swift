@@ -4,6 +4,7 @@ import Testing
 
 /// Real nodes on a network that loses packets.
 @Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
   .enabled(if: NetworkNamespaces.isAvailable, "\(NetworkNamespaces.requirement)"), .timeLimit(.minutes(10)))
 struct LossTests {
   private static let loss = 0.1

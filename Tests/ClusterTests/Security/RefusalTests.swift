@@ -3,7 +3,9 @@ import TestSupport
 import Testing
 
 /// Who is not let in, and what a node says of it.
-@Suite(.enabled(if: Python.isInstalled, "needs the packages that `make deps` puts into .venv"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+  .enabled(if: Python.isInstalled, "needs the packages that `make deps` puts into .venv"))
 struct RefusalTests {
   /// A node that is a cluster by itself, with all that makes one secure.
   private struct Fixture {

@@ -4,7 +4,9 @@ import TestSupport
 import Testing
 
 /// Clusters of real processes with certificates, rules and encrypted gossip, which find themselves.
-@Suite(.enabled(if: GoProgram.isBuildable, "\(GoProgram.requirement)"))
+@Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
+  .enabled(if: GoProgram.isBuildable, "\(GoProgram.requirement)"))
 struct SecureClusterTests {
   private static let recordsOfPhase = 100
 

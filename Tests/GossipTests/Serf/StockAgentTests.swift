@@ -6,6 +6,7 @@ import Testing
 
 /// Agents of Serf as people start them, each on a host of its own, with nodes of ours among them.
 @Suite(
+  .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
   .enabled(if: SerfAgent.isInstalled, "\(SerfAgent.requirement)"),
   .enabled(if: NetworkNamespaces.isAvailable, "\(NetworkNamespaces.requirement)"), .timeLimit(.minutes(5)), .serialized)
 struct StockAgentTests {

@@ -40,7 +40,8 @@ struct GossipSimulationTests {
   private static let firstSeeds: [GossipDefect: UInt64] = [.mergedDeathCounts: 7, .noReconnect: 7]
 
   @Test(
-    "a mistake made on purpose is found by the check that is for it", arguments: TestLength.sample(defects, oneOf: 3))
+    "a mistake made on purpose is found by the check that is for it",
+    .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), arguments: TestLength.sample(defects, oneOf: 3))
   func planted(defect: GossipDefect, checks: Set<GossipCheck>) {
     var found: GossipCheck?
     for seed in Self.firstSeeds[defect, default: 1]...120 where found == nil {

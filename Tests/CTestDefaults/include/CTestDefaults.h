@@ -1,0 +1,1 @@
+// This target declares nothing. It acts when the tests' program is loaded.
