@@ -673,6 +673,14 @@ if let pinned, let target = declaredTargets.last {
   target.dependencies += pinned.filter { !named.contains($0.product) }.map(\.mention)
 }
 
+// `hack/quick` puts a script before the compiler's frontend, and the linker would look for Swift's runtime beside that script.
+if let frontend = Context.environment["PROGLOG_FRONTEND"] {
+  let toolchain = "/" + frontend.split(separator: "/").dropLast(2).joined(separator: "/")
+  for target in declaredTargets where target.type == .executable || target.type == .test {
+    target.linkerSettings = (target.linkerSettings ?? []) + [.unsafeFlags(["-resource-dir", "\(toolchain)/lib/swift"])]
+  }
+}
+
 // The package builds on Linux only, because its targets import Glibc. `platforms` has no way to say so.
 let package = Package(
   name: "proglog",
