@@ -10,9 +10,9 @@ extension FuzzTarget {
     "record-batch", maximumBytes: 2048,
     seeds: {
       let batches = Samples.batches
-      return batches.flatMap { batch in [[0] + batch, [1] + batch] } + [
-        [3] + batches[0], [0] + batches.flatMap(\.self),
-      ]
+      func input(_ choice: UInt8, _ bytes: [UInt8]) -> [UInt8] { [choice] + bytes }
+      let singles: [[UInt8]] = batches.flatMap { [input(0, $0), input(1, $0)] }
+      return singles + [input(3, batches[0]), input(0, batches.flatMap(\.self))]
     },
     run: { input in
       var bytes = Array(input.dropFirst())

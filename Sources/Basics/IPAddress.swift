@@ -29,8 +29,11 @@ struct IPAddress: Hashable {
 
   func isWithin(_ network: IPAddress, prefix: Int) -> Bool {
     guard bytes.count == network.bytes.count else { return false }
-    return (0..<prefix).allSatisfy { bit in
-      (bytes[bit / 8] ^ network.bytes[bit / 8]) & (0x80 >> UInt8(bit % 8)) == 0
+    return (0..<prefix).allSatisfy { (bit: Int) in
+      // As one expression, this takes the type checker 20 seconds.
+      let difference: UInt8 = bytes[bit / 8] ^ network.bytes[bit / 8]
+      let mask: UInt8 = 0x80 >> UInt8(bit % 8)
+      return difference & mask == 0
     }
   }
 }

@@ -59,7 +59,10 @@ import X509
   @Test(arguments: names)
   func `A subject is spelled as Java spells it`(der: String, expected: String) throws {
     let digits = der.compactMap(\.hexDigitValue)
-    let bytes = stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] * 16 + digits[$0 + 1]) }
+    let bytes = stride(from: 0, to: digits.count, by: 2).map { (index: Int) -> UInt8 in
+      let value: Int = digits[index] * 16 + digits[index + 1]
+      return UInt8(value)
+    }
     let found = try JavaName.text(of: DER.parse(bytes))
     #expect(Array(found.unicodeScalars) == Array(expected.unicodeScalars))
   }
