@@ -70,6 +70,7 @@ GRPC_CLIENTS = [r"RPCServerTests\.InteropTests", r"RPCServerTests\.TLSTests/grpc
 STORAGE = [r"ArchiveTests\.S3StoreTests", r"CommitLogTests\.FullDiskTests"]
 API_SERVER = [r"KubernetesClientTests\.RealAPIServerTests"]
 CRASHES = [r"OperatorTests\.OperatorCrashTests"]
+EARLY_OPERATOR = [r"OperatorTests\.[A-M]"]
 PLANTED = [
     r"SimulationTests\..*[pP]lanted",
     r"NodeSimulationTests\..*[pP]lanted",
@@ -95,7 +96,9 @@ def background(name: str, patterns: Sequence[str], excluded: Sequence[str] = ())
 BASIC = [
     background("nodes", tests_of("NodeSimulation"), excluded=PLANTED),
     background("simulations", tests_of("Gossip Mirror Raft Simulation"), excluded=PLANTED + GOSSIP_NODES + SERF),
-    background("operator", tests_of("Operator"), excluded=PLANTED + TIMED + CRASHES),
+    # In one part, these would run alone for minutes after all others.
+    background("operator-1", EARLY_OPERATOR, excluded=TIMED),
+    background("operator-2", tests_of("Operator"), excluded=EARLY_OPERATOR + PLANTED + CRASHES),
     Part("libraries", tests_of("Basics Certificates KafkaClient Schemas Telemetry WebConsole")),
     Part("logctl", tests_of("Logctl")),
     # These wait out real timeouts of a few seconds, and expect a server's answer within them.
@@ -153,6 +156,7 @@ GROUPS = {
     "all": {part.name for part in PARTS},
     "unit": {part.name for part in PARTS} - KUBERNETES - SCRIPTS,
     "programs": REAL_NODES | {"logctl", "manual"},
+    "operator": {"operator-1", "operator-2"},
     "scripts": SCRIPTS,
     "kube": KUBERNETES,
 }
