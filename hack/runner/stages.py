@@ -7,7 +7,7 @@ from pathlib import Path
 
 # These are pathspecs of git.
 CODE = ["Package.swift", "Sources", "Tests/TestSupport", "hack/build", "hack/quick*", "hack/toolchain.sh"]
-ALL_BUT_PAGES = [".", ":!*.md"]
+DEPLOYED = [".", ":!*.md", ":!Fuzzing"]
 PAGES_THAT_RUN = ["README.md", "docs/kubernetes.md", "docs/quickstart.md", "docs/standalone.md"]
 
 PROGRAMS = ".build/release"
@@ -58,7 +58,7 @@ def builds() -> list[Stage]:
 def deployments() -> list[Stage]:
     def stage(name: str, command: list[str], needs: list[str], evidence: str = "", **variables: str) -> Stage:
         variables["PROGLOG_PROGRAMS"] = str(Path.cwd() / PROGRAMS)
-        return Stage(name, command, needs, [ALL_BUT_PAGES, PAGES_THAT_RUN], variables, evidence=evidence)
+        return Stage(name, command, needs, [DEPLOYED, PAGES_THAT_RUN], variables, evidence=evidence)
 
     upgrade = ["hack/test-upgrade", last_release()]
     return [
