@@ -35,6 +35,13 @@ public class ShareWorker {
     return records;
   }
 
+  /** Polls only once. Each empty poll asks for a fetch, so one that overlaps the first answer makes the client lock the next records early. */
+  static List<ConsumerRecord<String, String>> first(ShareConsumer<String, String> consumer) {
+    List<ConsumerRecord<String, String>> records = new ArrayList<>();
+    consumer.poll(TIMEOUT).forEach(records::add);
+    return records;
+  }
+
   static boolean commit(ShareConsumer<String, String> consumer) {
     var results = consumer.commitSync(TIMEOUT).values();
     return !results.isEmpty() && results.stream().allMatch(Optional::isEmpty);
@@ -60,7 +67,7 @@ public class ShareWorker {
   /** The second consumer gets what the first has left unacknowledged. */
   static void explicit(List<String> values) {
     try (var consumer = open(topic + "-explicit", 3)) {
-      var records = next(consumer);
+      var records = first(consumer);
       expect(records.size(), 3);
       consumer.acknowledge(records.get(0), AcknowledgeType.ACCEPT);
       consumer.acknowledge(records.get(1), AcknowledgeType.RELEASE);
@@ -81,7 +88,7 @@ public class ShareWorker {
   /** Holds one record for longer than its lock lasts. */
   static void renew(List<String> values) {
     try (var consumer = open(topic + "-renew", 1)) {
-      var records = next(consumer);
+      var records = first(consumer);
       long end = System.nanoTime() + Duration.ofMillis(consumer.acquisitionLockTimeoutMs().get()).plus(POLL).toNanos();
       while (System.nanoTime() < end) {
         consumer.acknowledge(records.get(0), AcknowledgeType.RENEW);
