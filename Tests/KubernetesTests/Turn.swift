@@ -7,7 +7,8 @@ actor Turn {
 
   /// - Parameter goesFirst: whether the caller passes those that wait already.
   @discardableResult
-  nonisolated func whileMine<Result>(goesFirst: Bool = false, _ body: () async throws -> Result) async throws -> Result {
+  nonisolated func whileMine<Result>(goesFirst: Bool = false, _ body: () async throws -> Result) async throws -> Result
+  {
     await take(goesFirst: goesFirst)
     do {
       let result = try await body()
