@@ -138,9 +138,10 @@ SYSTEM = [
     # These have many clients, which would slow all other processes down.
     Part("kafka", KAFKA, excluded=ORACLE),
     Part("storage", STORAGE),
-    Part("serf", SERF),
-    Part("manual"),
-    Part("runner"),
+    # Serf's agents mostly wait, so the tests of the scripts run beside them.
+    Part("serf", SERF, schedule=Schedule.WITH_NEXT),
+    Part("manual", schedule=Schedule.WITH_NEXT),
+    Part("runner", schedule=Schedule.WITH_NEXT),
     Part("shell"),
     Part("pods", tests_of("Kubernetes")),
     Part("api-server", API_SERVER),
