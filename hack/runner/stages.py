@@ -8,7 +8,10 @@ from pathlib import Path
 # These are pathspecs of git.
 CODE = ["Package.swift", "Sources", "Tests/TestSupport", "hack/build", "hack/quick*", "hack/toolchain.sh"]
 DEPLOYED = [".", ":!*.md", ":!Fuzzing"]
-PAGES_THAT_RUN = ["README.md", "docs/kubernetes.md", "docs/quickstart.md", "docs/standalone.md"]
+PAGES_THAT_RUN = {
+    "install": ["docs/quickstart.md", "docs/standalone.md"],
+    "kind": ["README.md", "docs/kubernetes.md", "docs/quickstart.md"],
+}
 
 PROGRAMS = ".build/release"
 SIMULATIONS = {
@@ -58,7 +61,8 @@ def builds() -> list[Stage]:
 def deployments() -> list[Stage]:
     def stage(name: str, command: list[str], needs: list[str], evidence: str = "", **variables: str) -> Stage:
         variables["PROGLOG_PROGRAMS"] = str(Path.cwd() / PROGRAMS)
-        return Stage(name, command, needs, [DEPLOYED, PAGES_THAT_RUN], variables, evidence=evidence)
+        inputs = [DEPLOYED, PAGES_THAT_RUN[name]] if name in PAGES_THAT_RUN else [DEPLOYED]
+        return Stage(name, command, needs, inputs, variables, evidence=evidence)
 
     upgrade = ["hack/test-upgrade", last_release()]
     return [
