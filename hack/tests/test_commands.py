@@ -32,7 +32,6 @@ def project(tmp_path, monkeypatch):
     Path(".venv").symlink_to(sys.prefix)
     for path in ("bin/sync", "hack/deps", "hack/build", "hack/lint", "hack/kube/down", "hack/kube/load-image"):
         script(path)
-    script("hack/kube/build")
     script("hack/low-priority", 'exec "$@"')
     script("hack/image", "echo logd:1; echo operator:1")
     script("hack/kube/up", "echo 1 >kube/pids/etcd; echo export KUBECONFIG=kube/config")
