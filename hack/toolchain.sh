@@ -23,7 +23,7 @@ precompile_headers() {
 
 # with_quick_allocator COMMAND...: runs a build.
 #
-# The compiler makes many small allocations. With mimalloc and huge pages it takes about a quarter less time than with glibc's
+# The compiler makes many small allocations. With mimalloc and huge pages it takes less time than with glibc's
 # allocator. LD_PRELOAD= in the environment turns this off.
 with_quick_allocator() {
   local library=libmimalloc.so.2
