@@ -38,7 +38,8 @@ enum Cluster {
   ) async throws -> (status: Int32, output: String, errors: String) {
     // A kubectl ends too soon to need its garbage collected.
     try await run(
-      "/usr/bin/env", ["GOGC=off", "kubectl"] + arguments, input: input.map { Data($0.utf8) }, within: .seconds(120))
+      "/usr/bin/env", ["kubectl"] + arguments, environment: ["GOGC": "off"], input: input.map { Data($0.utf8) },
+      within: .seconds(120))
   }
 
   /// An object as JSON; nil when there is none.
