@@ -65,7 +65,6 @@ class ReleaseCheck:
         return [stage for stage in candidates if verdict(stage) != "ok"]
 
     def run(self, chosen: Sequence[Stage]) -> None:
-        FOLDER.mkdir(parents=True, exist_ok=True)
         planned = stages.with_needs(chosen, self._known)
         print(f"==> running {len(planned)} of {len(self._known)} stages; the full output is in {FOLDER}", flush=True)
         for stage in planned:

@@ -64,6 +64,11 @@ def test_a_campaign_that_ran_no_seed_fails():
     assert "does not say what it ran" in run("make", "release-check", "STAGES=simulate-log", passes=False)
 
 
+def test_a_second_run_at_the_same_time_is_refused():
+    script("hack/test-kind", "hack/release-check images")
+    assert "another run uses this checkout" in run("hack/release-check", "kind", passes=False)
+
+
 def test_each_run_has_a_new_seed():
     seeds = {re.search(r"from seed (\d+)", run("hack/release-check", "fuzz"))[1] for _ in range(2)}
     assert len(seeds) == 2
