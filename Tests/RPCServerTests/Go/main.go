@@ -146,16 +146,14 @@ func deadline(c *grpc.ClientConn) {
 
 func cancellation(c *grpc.ClientConn) {
 	ctx, cancel := context.WithCancel(background())
-	done := make(chan error)
-	go func() {
-		_, err := invoke(ctx, c, "Hang", nil)
-		done <- err
-	}()
+	// The request is queued before the echo, so the server has the call by the time that it is cancelled.
+	s := stream(ctx, c, "Hang")
+	send(s, nil)
+	s.CloseSend()
 	echo(c, []byte("after the hanging call"))
 	cancel()
-	expect(<-done, codes.Canceled)
-	s := stream(background(), c, "Hang")
-	send(s, nil)
+	var reply []byte
+	expect(s.RecvMsg(&reply), codes.Canceled)
 	for !hasCancellation(c) {
 	}
 }

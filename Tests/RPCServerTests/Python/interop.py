@@ -70,6 +70,8 @@ def wait_for_cancellation(channel, meanwhile=lambda: None):
 
 
 def cancellation(channel):
+    # Calls that wait for the connection are sent in any order.
+    grpc.channel_ready_future(channel).result()
     call = channel.unary_unary("/test.Echo/Hang").future(b"")
     channel.unary_unary("/test.Echo/Unary")(b"after the hanging call")
     call.cancel()
