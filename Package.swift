@@ -42,8 +42,8 @@ let programs: [(product: String, target: String, libraries: [Target.Dependency])
 
 let programTargets: [Target] = programs.map {
   .executableTarget(
-    name: $0.target, dependencies: $0.libraries + ["CEmptyICUData"], path: "Sources/Programs/\($0.target)",
-    swiftSettings: swiftSettings)
+    name: $0.target, dependencies: $0.libraries + ["CEmptyICUData", "CNumericHosts"],
+    path: "Sources/Programs/\($0.target)", swiftSettings: swiftSettings)
 }
 
 /// Generated code follows its generator's taste, not ours.
@@ -415,8 +415,8 @@ let allTargets: [Target] =
     .target(
       name: "Logctl",
       dependencies: [
-        "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "ConfigFiles", "GroupProtocols",
-        "KafkaClient", "KafkaProtocol",
+        "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "Compression", "ConfigFiles",
+        "GroupProtocols", "KafkaClient", "KafkaProtocol",
         "KubernetesClient", "LogFormat", "Mirror", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "ReplicatedState",
         "S3", "Schemas", "Telemetry", "TraceExport", "WebConsole", nioCore, argumentParser, logging, tracing, yams,
       ], swiftSettings: swiftSettings),
@@ -429,6 +429,7 @@ let allTargets: [Target] =
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
       ], swiftSettings: swiftSettings),
     .target(name: "CEmptyICUData"),
+    .target(name: "CNumericHosts"),
     .target(name: "CBuildCommit"),
     // The program that `make bench` runs; not in a package of its own, so that it can use `package` declarations.
     .executableTarget(
