@@ -5,10 +5,12 @@
 package enum ReloadedFile: String, CaseIterable, Sendable {
   case addresses
   case kafkaAddresses = "kafka-addresses"
+  case racks
   case limits
+  /// It is replaced before the rules, so that a revoked certificate never has those of a new user of the same name.
+  case validCertificates = "valid-certificates"
   /// The model and the policy.
   case rules
-  case validCertificates = "valid-certificates"
   case passwords
 
   private static let revisionPrefix = "# revision: "

@@ -97,6 +97,8 @@ package final class EditedFile<Contents: Sendable & Hashable>: Sendable {
       // Asked anew: a read can miss a file in the moment in which the kubelet swaps its directory.
       if let contentsIfAbsent, access(path, F_OK) != 0, errno == ENOENT {
         return state.withLock { state in
+          // The file was absent before, so an override stays.
+          if state.text == nil, state.failure == nil { return .unchanged }
           defer { state = State(contents: contentsIfAbsent) }
           return state.contents == contentsIfAbsent ? .unchanged : .replaced(contentsIfAbsent)
         }
@@ -110,12 +112,29 @@ package final class EditedFile<Contents: Sendable & Hashable>: Sendable {
     }
     do throws(EditedFileError) {
       let contents = try decode(text)
-      let version = hasPasswords ? ReloadedFile.version(ofPasswords: text) : ContentHash([text]).description
+      let version = version(of: text)
       state.withLock { $0 = State(contents: contents, version: version, text: text, failure: nil) }
       return .replaced(contents)
     } catch {
       return failed(EditedFileError(description: "\(path): \(error)"), text: text, isAsked: isAsked)
     }
+  }
+
+  /// Puts `text` in force until the file changes.
+  package func override(with text: [UInt8]) throws(EditedFileError) {
+    guard text.count <= maximumBytes else {
+      throw EditedFileError(description: "it is longer than \(maximumBytes) bytes")
+    }
+    let contents = try decode(text)
+    let version = version(of: text)
+    state.withLock { state in
+      state.contents = contents
+      state.version = version
+    }
+  }
+
+  private func version(of text: [UInt8]) -> String {
+    hasPasswords ? ReloadedFile.version(ofPasswords: text) : ContentHash([text]).description
   }
 
   private func failed(_ error: EditedFileError, text: [UInt8]?, isAsked: Bool) -> Outcome {

@@ -18,7 +18,7 @@ struct SettingsTests {
     case .membership: "managed"
     case .dataDirectory, .clientAddressesFile, .gossipKeyringFile, .aclModelFile, .aclPolicyFile,
       .serverCertificateFile, .serverKeyFile, .serverCAFile, .peerCertificateFile, .peerKeyFile, .peerCAFile,
-      .tracesFile, .kafkaAddressesFile, .kafkaUsersFile, .limitsFile:
+      .tracesFile, .kafkaAddressesFile, .kafkaRacksFile, .kafkaUsersFile, .limitsFile:
       "/nowhere/\(key.rawValue)"
     case .aclSubject: "uri"
     case .rpcPort: "9400"

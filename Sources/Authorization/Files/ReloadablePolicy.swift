@@ -48,6 +48,17 @@ package final class ReloadablePolicy: Sendable {
   /// Reads the files again, and puts what they say in force if they have changed and can be used. Blocks on the disk.
   package func reload() -> Outcome { reloading.withLock { _ in reloadAlone() } }
 
+  /// Puts these contents in force until the files change.
+  package func override(model: [UInt8], policy: [UInt8]) throws(PolicyError) {
+    let loaded = try AccessPolicy(
+      model: SourceFile(name: files.modelPath, bytes: model), policy: SourceFile(name: files.policyPath, bytes: policy))
+    let hash = ContentHash([model, policy])
+    state.withLock { state in
+      state.policy = loaded
+      state.version = hash
+    }
+  }
+
   private func reloadAlone() -> Outcome {
     let model: SourceFile
     let policy: SourceFile

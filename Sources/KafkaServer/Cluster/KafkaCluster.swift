@@ -132,8 +132,10 @@ package final class KafkaAddresses: Sendable {
   }
 
   private let state = Mutex(State())
+  private let listedRacks: @Sendable () -> [String: String]
 
-  package init() {}
+  /// - Parameter listedRacks: the racks of members that advertise none, by their names.
+  package init(listedRacks: @escaping @Sendable () -> [String: String] = { [:] }) { self.listedRacks = listedRacks }
 
   /// This node listens there.
   package func listen(at address: HostPort, rack: String?) { state.withLock { ($0.own, $0.ownRack) = (address, rack) } }
@@ -170,6 +172,7 @@ package final class KafkaAddresses: Sendable {
     return state.withLock { state in
       var (addresses, racks) = (state.others, state.racks)
       (addresses[own], racks[own]) = (state.own, state.ownRack)
+      racks.merge(listedRacks()) { advertised, listed in advertised.isEmpty ? listed : advertised }
       return KafkaCluster(
         status, addresses: outside?.members.compactMapValues { HostPort($0) } ?? addresses,
         usualPort: outside == nil ? state.own?.port : nil, racks: racks, failed: state.failed.union(unreached))

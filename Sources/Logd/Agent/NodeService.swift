@@ -115,12 +115,13 @@ struct NodeService: Service {
         log: replica, cluster: replica, gate: gate, scheduler: threads.scheduler, autoCreation: autoCreation,
         logger: logger)
     }.get()
-    let kafkaAddresses = KafkaAddresses()
+    let racks = configuration.kafka.racksFile.map(MemberRacks.file)
+    let kafkaAddresses = KafkaAddresses { racks?.contents.members ?? [:] }
     let kafka = try await makeKafkaListener(broker, security, addresses: kafkaAddresses, on: threads)
-    let files = reloaders(addresses, limiter, kafka.handlers, readers: readers)
+    let files = reloaders(addresses, limiter, kafka.handlers, racks, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let mounted = try await readers.runIfActive {
-      MountedFiles(configuration, security, addresses, limiter, kafka.handlers)
+      MountedFiles(configuration, security, addresses, limiter, kafka.handlers, racks: racks)
     }
     let answers = HTTPAnswers(
       gate: gate, values: configuration.httpValues,
@@ -146,9 +147,8 @@ struct NodeService: Service {
     }.get()
     let rpc = RPCService(
       configuration: configuration, security: security, replica: replica, broker: broker, kafka: kafka.handlers,
-      files: nodeFiles, mounted: mounted, peers: peers, ioLoops: ioLoops, keeper: keeper, scheduler: threads.scheduler,
-      board: board,
-      tracer: tracer, logger: logger)
+      files: nodeFiles, mounted: mounted, readers: readers, peers: peers, ioLoops: ioLoops, keeper: keeper,
+      scheduler: threads.scheduler, board: board, tracer: tracer, logger: logger)
     let contact = GossipContact()
     var services: [any Service] = [
       ReplicaService(replica: replica, peers: peers, watchdog: watchdog),
@@ -193,7 +193,8 @@ struct NodeService: Service {
 
   /// Returns reloaders for the files that may change while the node runs, other than certificates and access rules.
   private func reloaders(
-    _ addresses: ClientAddresses, _ limiter: UsageLimiter?, _ kafka: KafkaHandlers, readers: NIOThreadPool
+    _ addresses: ClientAddresses, _ limiter: UsageLimiter?, _ kafka: KafkaHandlers, _ racks: EditedFile<MemberRacks>?,
+    readers: NIOThreadPool
   ) -> [EditedFileReloader] {
     func reloader<Contents>(
       _ file: EditedFile<Contents>?, _ what: String, _ failures: String,
@@ -209,6 +210,7 @@ struct NodeService: Service {
       reloader(kafka.externalAddresses, "Kafka clients' addresses", addressFailures) {
         ["members": "\($0.memberCount)"]
       },
+      reloader(racks, "racks", addressFailures) { ["members": "\($0.members.count)"] },
       reloader(kafka.users, "users", "proglog_kafka_users_failed_reloads_total") { ["users": "\($0.users.count)"] },
       reloader(limiter?.file, "limits", "proglog_limits_failed_reloads_total") {
         ["users": "\($0.users.count)", "topics": "\($0.topics.count)"]

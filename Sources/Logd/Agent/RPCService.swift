@@ -6,6 +6,7 @@ import KafkaServer
 import LogFormat
 import Logging
 import NIOCore
+import NIOPosix
 import Peers
 import ProgLogAPI
 import ProgLogClient
@@ -36,6 +37,7 @@ struct RPCService: Service {
   let kafka: KafkaHandlers
   let files: NodeFiles
   let mounted: MountedFiles
+  let readers: NIOThreadPool
   let peers: NIOLoopBound<PeerHub>
   /// For the connections of clients; nil: they are served on the replica's loop.
   let ioLoops: (any EventLoopGroup)?
@@ -129,11 +131,13 @@ struct RPCService: Service {
     }
     let reflection = try ReflectionService(
       descriptorSets: [descriptors], services: Self.serviceNames + [HealthService.name])
+    let overrides = FileOverrideService(
+      mounted: mounted, hasTLS: security != nil, readers: readers, eventLoop: replica.eventLoop, logger: logger)
     let methods =
       [
         service.methods, admin.methods, RetentionService(broker: broker, retention: files).methods,
         LimitService(limits: broker.tableLimits).methods, topicMethods, QueueWorkerService(broker: broker).methods,
-        QueueAdminService(queues: broker.queues, longWork: broker.longWork).methods,
+        QueueAdminService(queues: broker.queues, longWork: broker.longWork).methods, [overrides.method],
       ].flatMap(\.self)
     let router = RPCRouter(methods + health.methods + reflection.methods)
     var limits = RPCServer.Configuration.defaults

@@ -5,7 +5,7 @@ import ConfigFiles
 struct KafkaSettings: Hashable, Sendable {
   static let usualPort = 9092
   /// The rack goes along in gossip, which has little space.
-  fileprivate static let maximumRackBytes = 64
+  static let maximumRackBytes = 64
 
   /// The port that somebody asked for; 0 picks any free one. See ``NodeConfiguration/kafkaPort``.
   var port: Int?
@@ -15,6 +15,8 @@ struct KafkaSettings: Hashable, Sendable {
   var partitionsOfNewTopics: Int?
   /// Where the node is, such as a zone of a cloud: consumers who say the same read from it.
   var rack: String?
+  /// The racks of members that have none of their own, as ``MemberRacks``.
+  var racksFile: String?
   /// Consumers without a rack read from followers too.
   var followerReads = false
   /// Who may log in with a password; nil: nobody.

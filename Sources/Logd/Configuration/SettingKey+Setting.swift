@@ -151,6 +151,8 @@ extension SettingKey {
     case .kafkaExternalKeyFile: Setting(.path, \.kafka.externalKeyFile, "The key of that certificate; PEM.")
     case .kafkaRack:
       Setting(.rack, \.kafka.rack, "Where the node is, such as its zone. Consumers with that client.rack read from it.")
+    case .kafkaRacksFile:
+      Setting(.path, \.kafka.racksFile, "The racks of members without --kafka-rack: YAML with a line NAME: RACK each.")
     case .kafkaFollowerReads:
       Setting(
         .toggle, \.kafka.followerReads,

@@ -47,6 +47,7 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case kafkaExternalCertificateFile = "kafka-external-tls-cert-file"
   case kafkaExternalKeyFile = "kafka-external-tls-key-file"
   case kafkaRack = "kafka-rack"
+  case kafkaRacksFile = "kafka-racks-file"
   case kafkaAutoCreate = "kafka-auto-create"
   case kafkaUsersFile = "kafka-users-file"
   case limitsFile = "limits-file"

@@ -14,19 +14,23 @@ import Transport
 struct MountedFiles: Sendable {
   private var links: Set<String> = []
   private var versions: [ReloadedFile: @Sendable () -> String] = [:]
+  /// Each puts contents in force until the kubelet updates the file. The rules take two parts, and the others one.
+  private(set) var overrides: [ReloadedFile: @Sendable ([[UInt8]]) throws -> Void] = [:]
 
   /// Blocks on the disk.
   init(
     _ configuration: NodeConfiguration, _ security: NodeSecurity?, _ addresses: ClientAddresses,
-    _ limiter: UsageLimiter?, _ kafka: KafkaHandlers
+    _ limiter: UsageLimiter?, _ kafka: KafkaHandlers, racks: EditedFile<MemberRacks>?
   ) {
     add(addresses.file, as: .addresses)
     add(kafka.externalAddresses, as: .kafkaAddresses)
+    add(racks, as: .racks)
     add(kafka.users, as: .passwords)
     add(limiter?.file, as: .limits)
     add(security?.access.validCertificates, as: .validCertificates)
     if let policy = security?.access.policy, watch(policy.files.policyPath) {
       versions[.rules] = { policy.version.description }
+      overrides[.rules] = { try policy.override(model: $0[0], policy: $0[1]) }
     }
     watch(configuration.serverTLS?.certificate)
     watch(configuration.peerTLS?.certificate)
@@ -44,7 +48,9 @@ struct MountedFiles: Sendable {
   }
 
   private mutating func add<Contents>(_ file: EditedFile<Contents>?, as name: ReloadedFile) {
-    if let file, watch(file.path) { versions[name] = { file.version } }
+    guard let file, watch(file.path) else { return }
+    versions[name] = { file.version }
+    overrides[name] = { try file.override(with: $0[0]) }
   }
 
   /// - Returns: whether the file is in a volume of the kubelet.

@@ -219,6 +219,19 @@ package enum Proglog_Admin_V1_Admin: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "OverrideFile" metadata.
+        package enum OverrideFile: Sendable {
+            /// Request type for "OverrideFile".
+            package typealias Input = Proglog_Admin_V1_OverrideFileRequest
+            /// Response type for "OverrideFile".
+            package typealias Output = Proglog_Admin_V1_OverrideFileResponse
+            /// Descriptor for "OverrideFile".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Admin"),
+                method: "OverrideFile",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "proglog.admin.v1.Admin" service.
         package static let descriptors: [GRPCCore.MethodDescriptor] = [
             GetStatus.descriptor,
@@ -235,7 +248,8 @@ package enum Proglog_Admin_V1_Admin: Sendable {
             EndHold.descriptor,
             Merge.descriptor,
             GetLimits.descriptor,
-            SetLimits.descriptor
+            SetLimits.descriptor,
+            OverrideFile.descriptor
         ]
     }
 }
@@ -599,6 +613,30 @@ extension Proglog_Admin_V1_Admin {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_LimitsResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "OverrideFile" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Gives this node the current contents of a file that its kubelet no longer updates. They are kept in memory, and are in force until
+        /// > the file changes. With TLS it needs an administrator's certificate. FAILED_PRECONDITION if Kubernetes has not mounted the file.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_OverrideFileRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_OverrideFileRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_OverrideFileResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func overrideFile<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_OverrideFileRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_OverrideFileRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_OverrideFileResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_OverrideFileResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -1128,6 +1166,41 @@ extension Proglog_Admin_V1_Admin {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "OverrideFile" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Gives this node the current contents of a file that its kubelet no longer updates. They are kept in memory, and are in force until
+        /// > the file changes. With TLS it needs an administrator's certificate. FAILED_PRECONDITION if Kubernetes has not mounted the file.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_OverrideFileRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_OverrideFileRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_OverrideFileResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func overrideFile<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_OverrideFileRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_OverrideFileRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_OverrideFileResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_OverrideFileResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Admin.Method.OverrideFile.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -1565,6 +1638,36 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_SetLimitsRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_LimitsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "OverrideFile" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Gives this node the current contents of a file that its kubelet no longer updates. They are kept in memory, and are in force until
+    /// > the file changes. With TLS it needs an administrator's certificate. FAILED_PRECONDITION if Kubernetes has not mounted the file.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_OverrideFileRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func overrideFile<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_OverrideFileRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_OverrideFileResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.overrideFile(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_OverrideFileRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_OverrideFileResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -2064,6 +2167,40 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             metadata: metadata
         )
         return try await self.setLimits(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "OverrideFile" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Gives this node the current contents of a file that its kubelet no longer updates. They are kept in memory, and are in force until
+    /// > the file changes. With TLS it needs an administrator's certificate. FAILED_PRECONDITION if Kubernetes has not mounted the file.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func overrideFile<Result>(
+        _ message: Proglog_Admin_V1_OverrideFileRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_OverrideFileResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_OverrideFileRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.overrideFile(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -26,7 +26,7 @@ TOKENS = {}
 IDLE = {}
 
 
-def start(*flags):
+def start(*flags, prepare=lambda: None):
     """Topic `orders` has three records, of which group `billing` has read one, and `log` has one."""
     logins.create_authority()
     for forget in TOKENS.clear, IDLE.clear, channel.cache_clear, tls.cache_clear:
@@ -35,6 +35,7 @@ def start(*flags):
     (FOLDER / "model").write_text(logins.MODEL)
     (FOLDER / "policy").write_text("")
     (FOLDER / "keys").write_text(json.dumps({"keys": [KEY.jwk]}))
+    prepare()
     logins.NODES.append(logins.Node("n1", "--bootstrap", "--token-issuer=https://idp.test", "--token-audience=proglog",
                                     "--token-clock-skew=0s", f"--token-jwks={FOLDER}/keys", *flags))
     node().await_ready()
