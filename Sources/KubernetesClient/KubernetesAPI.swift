@@ -9,6 +9,11 @@ package protocol KubernetesAPI: Sendable {
   ) async throws(KubernetesError)
     -> ObjectList
 
+  /// At most `limit` objects of a type, for collections that may be too large to list.
+  func firstPage(
+    of type: ResourceType, labelSelector: String?, limit: Int
+  ) async throws(KubernetesError) -> [KubernetesObject]
+
   /// Creates an object and returns it as stored.
   func create(_ object: KubernetesObject, as type: ResourceType) async throws(KubernetesError) -> KubernetesObject
 
@@ -41,6 +46,9 @@ package protocol KubernetesAPI: Sendable {
   func delete(
     _ type: ResourceType, _ key: ObjectKey, onlyIf preconditions: DeletePreconditions?, propagation: DeletePropagation)
     async throws(KubernetesError)
+
+  /// Removes that very pod without waiting for its kubelet. Its processes may go on running.
+  func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError)
 }
 
 package struct ObjectList: Sendable {

@@ -128,6 +128,17 @@ package struct LeaderAPI: KubernetesAPI {
     return try await api.mergePatch(type, key, patch)
   }
 
+  package func firstPage(
+    of type: ResourceType, labelSelector: String?, limit: Int
+  ) async throws(KubernetesError) -> [KubernetesObject] {
+    try await api.firstPage(of: type, labelSelector: labelSelector, limit: limit)
+  }
+
+  package func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError) {
+    try requireLeadership()
+    try await api.forceDelete(pod: key, uid: uid)
+  }
+
   package func delete(
     _ type: ResourceType, _ key: ObjectKey, onlyIf preconditions: DeletePreconditions?, propagation: DeletePropagation
   ) async throws(KubernetesError) {

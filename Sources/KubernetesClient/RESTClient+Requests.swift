@@ -1,4 +1,5 @@
 import Logging
+import NIOCore
 import NIOHTTP1
 
 extension RESTClient {
@@ -56,6 +57,31 @@ extension RESTClient {
     return type.object(try await send(request))
   }
 
+  /// Reads a subresource of a pod that is text, such as `log` or `proxy/metrics`.
+  /// - Parameter port: the pod's port, for `proxy`.
+  package func text(
+    ofPod key: ObjectKey, port: Int? = nil, _ subresource: String, query: [(name: String, value: String)] = []
+  ) async throws(KubernetesError) -> String {
+    let path = ResourceType.pod.path(to: key) + (port.map { ":\($0)" } ?? "") + "/\(subresource)"
+    return String(buffer: try await body(of: APIRequest(method: .GET, path: path, query: query)))
+  }
+
+  package func firstPage(
+    of type: ResourceType, labelSelector: String?, limit: Int
+  ) async throws(KubernetesError) -> [KubernetesObject] {
+    var query = [(name: "limit", value: "\(limit)")]
+    if let labelSelector { query.append(("labelSelector", labelSelector)) }
+    let page = try await send(APIRequest(method: .GET, path: type.path(namespace: nil), query: query))
+    return (page["items"]?.array ?? []).map(type.object)
+  }
+
+  package func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError) {
+    let options: JSONValue = [
+      "apiVersion": "v1", "kind": "DeleteOptions", "gracePeriodSeconds": 0, "preconditions": ["uid": .string(uid)],
+    ]
+    try await delete(.pod, key, options: options)
+  }
+
   package func delete(
     _ type: ResourceType, _ key: ObjectKey, onlyIf preconditions: DeletePreconditions?, propagation: DeletePropagation
   ) async throws(KubernetesError) {
@@ -67,6 +93,10 @@ extension RESTClient {
       json["resourceVersion"] = preconditions.resourceVersion.map { .string($0) }
       options["preconditions"] = .object(json)
     }
+    try await delete(type, key, options: options)
+  }
+
+  private func delete(_ type: ResourceType, _ key: ObjectKey, options: JSONValue) async throws(KubernetesError) {
     do {
       // The answer is the object while finalizers or pods keep it, else a Status of success: neither matters.
       _ = try await send(APIRequest(method: .DELETE, path: type.path(to: key), body: options))

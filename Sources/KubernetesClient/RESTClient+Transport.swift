@@ -25,10 +25,14 @@ struct APIRequest: Sendable {
 extension RESTClient {
   /// Sends a request and returns the whole answer. Anything but 2xx is thrown.
   func send(_ request: APIRequest) async throws(KubernetesError) -> JSONValue {
+    try JSONCoding.decode(try await body(of: request))
+  }
+
+  func body(of request: APIRequest) async throws(KubernetesError) -> ByteBuffer {
     try await waitForTurn()
     return try await withTimeLimit(options.requestTimeout) { () throws(KubernetesError) in
       let response = try await self.open(request, with: self.requests)
-      return try JSONCoding.decode(try await Self.collect(response.body, upTo: self.options.maximumBodyBytes))
+      return try await Self.collect(response.body, upTo: self.options.maximumBodyBytes)
     }
   }
 

@@ -29,6 +29,11 @@ extension ResourceType {
     group: "proglog.io", version: "v1alpha1", kind: "ProgLogTopic", plural: "proglogtopics")
   package static let progLogUser = ResourceType(
     group: "proglog.io", version: "v1alpha1", kind: "ProgLogUser", plural: "proglogusers")
+  package static let progLogQueue = ResourceType(
+    group: "proglog.io", version: "v1alpha1", kind: "ProgLogQueue", plural: "proglogqueues")
+  package static let progLogMirror = ResourceType(
+    group: "proglog.io", version: "v1alpha1", kind: "ProgLogMirror", plural: "proglogmirrors")
+  package static let node = ResourceType(version: "v1", kind: "Node", plural: "nodes", isNamespaced: false)
   package static let pod = ResourceType(version: "v1", kind: "Pod", plural: "pods")
   package static let service = ResourceType(version: "v1", kind: "Service", plural: "services")
   package static let configMap = ResourceType(version: "v1", kind: "ConfigMap", plural: "configmaps")

@@ -59,6 +59,20 @@ tests:
           - {labels: '{alertname="ProgLogDiskNearlyFull",name="log"}', value: 1}
           - {labels: '{alertname="ProgLogQuorumAtRisk",name="log"}', value: 1}
 
+  - name: a lost node and a colocated quorum alert, and a reboot does not
+    interval: 1m
+    input_series:
+      - {series: 'proglog_operator_servers_without_node{name="lost"}', values: 1x20}
+      - {series: 'proglog_operator_servers_without_node{name="rebooting"}', values: 0x16 1x3}
+      - {series: 'proglog_operator_quorum_colocated{name="crowded"}', values: 1x20}
+      - {series: 'proglog_operator_quorum_colocated{name="spread"}', values: 0x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, name) (ALERTS{alertstate="firing", name!=""})
+        exp_samples:
+          - {labels: '{alertname="ProgLogNodeLost",name="lost"}', value: 1}
+          - {labels: '{alertname="ProgLogQuorumColocated",name="crowded"}', value: 1}
+
   - name: a volume of 1 GiB warns with a third free, before producers are refused with a quarter
     interval: 1m
     input_series:

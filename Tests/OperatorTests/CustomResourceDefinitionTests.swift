@@ -79,6 +79,9 @@ import Yams
     "service.type": "NodePort", "service.annotations": ["a": "b"], "service.labels": ["a": "b"],
     "service.loadBalancerSourceRanges": ["2001:db8::/32"], "service.loadBalancerClass": "internal",
     "tls.mode": "Disabled", "tls.leafLifetime": "24h", "tls.trustGracePeriod": "1h30m", "tls.secretPrefix": "log",
+    "tls.issuerRef.name": "other", "tls.issuerRef.kind": "ClusterIssuer", "tls.issuerRef.group": "example.com",
+    "replaceAfter": "15m", "access.allocateLoadBalancerNodePorts": false,
+    "service.allocateLoadBalancerNodePorts": false,
     "tls.adminSecret": "log-admin", "tls.extraNames": ["log.example.com"],
     "acl.rules": [["subject": "a", "actions": ["admin"]]], "acl.rules[].subject": "bob", "acl.rules[].object": "orders",
     "acl.rules[].actions": ["admin"], "acl.rules[].effect": "Deny", "acl.configMap": "rules",
@@ -120,10 +123,13 @@ import Yams
   static let hosts: JSONValue = ["kafka": ["external": ["bootstrapHost": "kafka", "brokerHost": "{pod}"]]]
   static let gateway = hosts.merging(["kafka": ["external": ["gateway": ["name": "edge"]]]])
 
+  static let issuer: JSONValue = ["tls": ["mode": "Secrets", "issuerRef": ["name": "ca"]]]
+
   /// The other fields that each field requires.
   static let beside: [String: JSONValue] = [
     "log.maxRecordBytes": ["log": ["maxStoreBytes": 134_217_728]],
     "tls.mode": ["tls": ["secretPrefix": "log", "adminSecret": "log-admin"]],
+    "tls.issuerRef.name": issuer, "tls.issuerRef.kind": issuer, "tls.issuerRef.group": issuer,
     "kafka.external.bootstrapPort": hosts, "kafka.external.bootstrapNodePort": ["service": ["type": "NodePort"]],
     "kafka.external.gateway.name": gateway, "kafka.external.gateway.namespace": gateway,
     "kafka.external.gateway.sectionName": gateway, "kafka.external.ingressClassName": hosts,
@@ -254,6 +260,9 @@ import Yams
     ("archive.endpoint", ["https://a.b", "http://[::1]:9000/"], ["a.b", "http://a/b"]),
     ("archive.interval", ["1s"], ["0s", "1"]), ("archive.retention", ["1m", "30d"], ["0d", "5s"]),
     ("restore.time", ["2026-11-21T15:04:05+01:00"], ["1h", "2026-11-21"]),
+    ("replaceAfter", ["10s", "1h30m"], ["1d", "15"]),
+    ("tls.issuerRef.name", ["ca", "a.b"], ["A", "a b"]), ("tls.issuerRef.kind", ["ClusterIssuer"], ["a b"]),
+    ("tls.issuerRef.group", ["cert-manager.io"], ["cert-manager.io/v1"]),
     ("versionDelay", ["0s", "24h"], ["1d", "1"]),
   ]
 
@@ -362,7 +371,7 @@ import Yams
   @Test("every rule says what is wrong")
   func rules() {
     let rules = everything(schema).flatMap { $0["x-kubernetes-validations"]?.array ?? [] }
-    #expect(rules.count == 16)
+    #expect(rules.count == 18)
     for rule in rules {
       #expect((rule["message"]?.string?.count ?? 0) > 10)
       // The operator decides which transitions are allowed: it can carry out more than a rule can express.

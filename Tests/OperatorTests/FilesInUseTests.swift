@@ -89,16 +89,30 @@ struct FilesInUseTests {
 
   @Test("a server that never loads a file is asked five times, and then needs attention")
   func ignored() async throws {
+    lab.cluster.serverState.withLock { $0.takesOverrides = false }
     lab.user("new")
     try await pass()
     try await load(["log-0", "log-2"])
     for _ in 0..<10 { try await pass(after: 10) }
-    #expect(attempts == [1, 5, 1] && lab.cluster.condition("Degraded").status == "False")
+    #expect(attempts == [1, 5, 1] && lab.cluster.condition("Degraded").reason == "StepFailed")
     try await pass(after: 180)
     #expect(lab.cluster.condition("Degraded").reason == "ConfigurationIgnored")
     #expect(lab.cluster.condition("Ready").status == "False")
     try await load(["log-1"])
     #expect(lab.cluster.condition("Ready").reason == "Serving")
+  }
+
+  @Test("a revocation reaches a leader whose kubelet has stopped, or else it stops leading", arguments: [true, false])
+  func revocation(takesOverrides: Bool) async throws {
+    lab.cluster.serverState.withLock { $0.takesOverrides = takesOverrides }
+    lab.cluster.remove(.progLogUser, "old", in: "shop")
+    try await pass()
+    try await load(["log-1", "log-2"])
+    let before = lab.subject.servers.changes.count
+    for _ in 0..<8 { try await pass(after: 2) }
+    let changes = lab.subject.servers.changes.dropFirst(before)
+    #expect(changes == [takesOverrides ? "override the files of log-0" : "transfer to log-1"])
+    #expect(lab.cluster.condition("Ready").reason == (takesOverrides ? "Serving" : "StepFailed"))
   }
 
   @Test("a log that was not ready does not become so before its servers use their files")

@@ -164,6 +164,18 @@ final class InMemoryCluster: KubernetesAPI {
     if type == .pod, let refusal { throw refusal }
   }
 
+  func firstPage(
+    of type: ResourceType, labelSelector: String?, limit: Int
+  ) async throws(KubernetesError) -> [KubernetesObject] {
+    // The operator checks the labels again, and this server knows only selectors of one pair.
+    Array(all(type).prefix(limit))
+  }
+
+  func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError) {
+    try await delete(.pod, key, onlyIf: .uid(uid), propagation: .background)
+    state.withLock { $0.writes[$0.writes.count - 1] += " by force" }
+  }
+
   func delete(
     _ type: ResourceType, _ key: ObjectKey, onlyIf preconditions: DeletePreconditions?, propagation: DeletePropagation
   )

@@ -43,6 +43,8 @@ final class InMemoryServers: MemberClient {
     var settings = ["acl-version": "2"]
     /// The files that each pod uses. A pod without an entry is of a release that does not report them.
     var fileVersions: [String: [ReloadedFile: String]] = [:]
+    /// Whether the servers are of a release that has `OverrideFile`.
+    var takesOverrides = true
     /// Pods that do not answer though they run.
     var mute: Set<String> = []
     /// The certificates that each pod has read, and from which version of the Secret.
@@ -285,13 +287,22 @@ extension InMemoryServers.State {
       changes.append("bootstrap \(pod)")
       return nil
     }
+    if case .overrideFiles(let files, let pod) = change {
+      guard takesOverrides else { return refuse("UNIMPLEMENTED") }
+      for (file, parts) in files {
+        let hash = ContentHash(parts.map { Array($0.utf8) }).description
+        fileVersions[pod]?[file] = file == .passwords ? ReloadedFile.version(ofPasswords: parts[0].utf8) : hash
+      }
+      changes.append("override the files of \(pod)")
+      return nil
+    }
     if case .recover(let pod, let claim) = change { return recover(at: pod, claim, running) }
     guard var group = groups[log], let leader = group.leader, running[leader] != nil else {
       return refuse("there is no leader", mayPass: true)
     }
     guard change.pod == leader else { return refuse("not the leader", mayPass: true) }
     switch change {
-    case .bootstrap, .recover: preconditionFailure("\(change) needs no leader")
+    case .bootstrap, .recover, .overrideFiles: preconditionFailure("\(change) needs no leader")
     case .add(let identity, _, _):
       guard !group.members.contains(where: { $0.identity.name == identity.name }) else { return refuse("is a member") }
       group.members.append(ClusterMember(identity: identity, address: "", role: .learner))

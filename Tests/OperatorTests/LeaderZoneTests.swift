@@ -22,7 +22,7 @@ import Testing
   private var message: String? { cluster[.progLog, "log"]?.status[path: "leaderZone", "message"]?.string }
 
   private func placeInZone() {
-    cluster.edit(.pod, "log-2") { $0["metadata"]?["labels"]?[Situation.zoneLabel] = "b" }
+    cluster.edit(.pod, "log-2") { $0["metadata"]?["labels"]?[Names.zoneLabel] = "b" }
   }
 
   /// A pass every ten seconds.
@@ -37,7 +37,7 @@ import Testing
   @Test func `Leadership moves to the zone of a pod's node after a wait, and then nothing is written`() async throws {
     #expect(cluster.condition("Degraded").reason == "ZoneUnavailable" && cluster.condition("Ready").status == "True")
     #expect(cluster.condition("Degraded").message?.contains("log-2: unknown") == true)
-    cluster.edit(.node, "worker", in: "") { $0["metadata"]?["labels"] = [Situation.zoneLabel: "b"] }
+    cluster.edit(.node, "worker", in: "") { $0["metadata"]?["labels"] = [Names.zoneLabel: "b"] }
     cluster.edit(.pod, "log-2") { $0["spec"]?["nodeName"] = "worker" }
     #expect(try await subject.reconcileAfterSync() == .seconds(LeaderMove.firstDelay))
     try await run(subject, seconds: 10)

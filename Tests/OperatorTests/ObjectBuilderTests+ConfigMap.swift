@@ -59,7 +59,8 @@ extension ObjectBuilderTests {
       let rules = ["acl-model.conf", "acl-policy.csv"] + (mode == .managed ? ["valid-certificates.yaml"] : [])
       #expect(
         Set(files.keys)
-          == Set(["logd.yaml", "addresses.yaml", "kafka-addresses.yaml", "limits.yaml"]).union(isOpen ? [] : rules))
+          == Set(["logd.yaml", "addresses.yaml", "kafka-addresses.yaml", "limits.yaml", "racks.yaml"]).union(
+            isOpen ? [] : rules))
     }
 
     @Test("no server begins a cluster by itself")

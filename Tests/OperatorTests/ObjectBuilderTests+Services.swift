@@ -7,7 +7,8 @@ extension ObjectBuilderTests {
   @Suite struct Services {
     private static let settings = ProgLogSpec.ServiceSettings(
       type: .loadBalancer, annotations: ["a": "common", "b": "common"], labels: ["team": "x"],
-      loadBalancerSourceRanges: ["10.0.0.0/8"], loadBalancerClass: "example.com/lb", externalTrafficPolicy: .local)
+      loadBalancerSourceRanges: ["10.0.0.0/8"], loadBalancerClass: "example.com/lb", externalTrafficPolicy: .local,
+      allocatesLoadBalancerNodePorts: false)
     private static let override = ProgLogSpec.Access.Override(
       annotations: ["a": "own", "c": "own"], loadBalancerIP: "203.0.113.9", rpcNodePort: 30_001,
       httpNodePort: 30_002, advertisedHost: "log-1.example.com")
@@ -37,6 +38,7 @@ extension ObjectBuilderTests {
         #expect(service.spec["type"] == "LoadBalancer")
         #expect(service.spec["loadBalancerSourceRanges"] == ["10.0.0.0/8"])
         #expect(service.spec["loadBalancerClass"] == "example.com/lb")
+        #expect(service.spec["allocateLoadBalancerNodePorts"] == false)
         #expect(service.spec["externalTrafficPolicy"] == "Local")
         #expect(service.labels["team"] == "x")
         #expect(service.labels[Names.componentLabel] == "access")
@@ -51,7 +53,9 @@ extension ObjectBuilderTests {
     func types() {
       let (nodePort, clusterIP) = (service(1, type: .nodePort), service(1, type: .clusterIP))
       for service in [nodePort, clusterIP] {
-        for field in ["loadBalancerSourceRanges", "loadBalancerClass", "loadBalancerIP"] {
+        for field in [
+          "loadBalancerSourceRanges", "loadBalancerClass", "loadBalancerIP", "allocateLoadBalancerNodePorts",
+        ] {
           #expect(service.spec[field] == nil)
         }
       }

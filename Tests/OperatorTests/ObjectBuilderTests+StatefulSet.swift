@@ -109,7 +109,6 @@ extension ObjectBuilderTests {
       "the pod has what the spec says of it",
       arguments: [
         ("pods.nodeSelector", "nodeSelector", ["disk": "ssd"]),
-        ("pods.affinity", "affinity", ["nodeAffinity": [:]]),
         ("pods.tolerations", "tolerations", [["key": "log", "operator": "Exists"]]),
         ("pods.topologySpreadConstraints", "topologySpreadConstraints", nil),
         ("pods.priorityClassName", "priorityClassName", "high"),
@@ -144,7 +143,17 @@ extension ObjectBuilderTests {
       })
       #expect(pod["tolerations"] == [["key": "a", "effect": "NoSchedule"]])
       // An empty value of a label is a value.
-      #expect(pod["affinity"] == ["podAffinity": ["matchLabels": ["empty": ""]]])
+      #expect(pod["affinity"]?.setting("podAntiAffinity", .none) == ["podAffinity": ["matchLabels": ["empty": ""]]])
+    }
+
+    @Test("pods avoid each other beside the spec's affinity, unless the spec says how they spread")
+    func antiAffinity() throws {
+      let affinity = try pod({ $0.pods.affinity = ["nodeAffinity": [:]] })["affinity"]
+      let terms = affinity?[path: "podAntiAffinity", "preferredDuringSchedulingIgnoredDuringExecution"]?.array
+      #expect(affinity?["nodeAffinity"] == [:])
+      #expect(terms?.map { $0[path: "podAffinityTerm", "topologyKey"]?.string } == [Names.zoneLabel, Names.hostLabel])
+      #expect(try pod({ $0.pods.affinity = ["podAntiAffinity": [:]] })["affinity"] == ["podAntiAffinity": [:]])
+      #expect(try pod({ $0.pods.topologySpreadConstraints = [] })["affinity"] == nil)
     }
 
     @Test("pods are spread over zones and nodes, as far as it can be had")
@@ -201,6 +210,7 @@ extension ObjectBuilderTests {
           "LOGD_GOSSIP_KEYRING_FILE=/etc/proglog-tls/gossip.keyring",
           "PROGLOG_LIMITS_FILE=/etc/proglog/limits.yaml", "PROGLOG_KAFKA_PORT=9092", "PROGLOG_KAFKA_EXTERNAL_PORT=9094",
           "PROGLOG_KAFKA_ADDRESSES_FILE=/etc/proglog/kafka-addresses.yaml",
+          "PROGLOG_KAFKA_RACKS_FILE=/etc/proglog/racks.yaml",
         ])
     }
 
@@ -212,7 +222,9 @@ extension ObjectBuilderTests {
       #expect(
         try variables(.disabled).map(\.name) == [
           "LOGD_NODE_NAME", "POD_IP", "LOGD_ADVERTISE_RPC_ADDR", "LOGD_ADVERTISE_GOSSIP_ADDR", "PROGLOG_LIMITS_FILE",
-          "PROGLOG_KAFKA_PORT", "PROGLOG_KAFKA_EXTERNAL_PORT", "PROGLOG_KAFKA_ADDRESSES_FILE", "PROGLOG_KAFKA_RACK",
+          "PROGLOG_KAFKA_PORT", "PROGLOG_KAFKA_EXTERNAL_PORT", "PROGLOG_KAFKA_ADDRESSES_FILE",
+          "PROGLOG_KAFKA_RACKS_FILE",
+          "PROGLOG_KAFKA_RACK",
         ])
     }
 

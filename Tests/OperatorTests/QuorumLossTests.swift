@@ -38,14 +38,14 @@ import Testing
     var observation = try await observation()
     let offer = try #require(status(observation).recovery)
     #expect(offer["lostAfter"] == 101)
-    #expect(offer["message"]?.string?.contains("from offset 101 on, are lost") == true)
+    #expect(offer["message"]?.string?.contains("every topic (in the topic 'log' from offset 101 on)") == true)
     // 4d60f1d does not tell where its log ends.
     var survivor = try #require(observation.answers["log-0"]?.report)
     survivor.logEndOffset = 0
     observation.answers["log-0"] = .report(survivor)
     let older = try #require(status(observation).recovery)
     #expect(older["lostAfter"] == nil)
-    #expect(older["message"]?.string?.contains("from the end of its log on, are lost") == true)
+    #expect(older["message"]?.string?.contains("after entry 102 is lost: records of every topic, the") == true)
   }
 
   @Test("no token while others know of a leader that the operator cannot reach", arguments: [true, false])

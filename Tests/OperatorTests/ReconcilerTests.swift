@@ -206,6 +206,20 @@ final class FaultyAPI: KubernetesAPI {
     try await pass("create \(type.kind)") { () throws(KubernetesError) in try await cluster.create(object, as: type) }
   }
 
+  func firstPage(
+    of type: ResourceType, labelSelector: String?, limit: Int
+  ) async throws(KubernetesError) -> [KubernetesObject] {
+    try await pass("list \(type.kind)") { () throws(KubernetesError) in
+      try await cluster.firstPage(of: type, labelSelector: labelSelector, limit: limit)
+    }
+  }
+
+  func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError) {
+    try await pass("delete Pod \(key.name)") { () throws(KubernetesError) in
+      try await cluster.forceDelete(pod: key, uid: uid)
+    }
+  }
+
   func tryCreate(_ object: KubernetesObject, as type: ResourceType) async throws(KubernetesError) {
     try await pass("try \(type.kind) \(object.name)") { () throws(KubernetesError) in
       try await cluster.tryCreate(object, as: type)

@@ -53,6 +53,9 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("access.common.loadBalancerSourceRanges", restarts: false) {
       $0.access.common.loadBalancerSourceRanges = ["10.0.0.0/8"]
     },
+    SpecChange("access.common.allocatesLoadBalancerNodePorts", restarts: false) {
+      $0.access.common.allocatesLoadBalancerNodePorts = false
+    },
     SpecChange("access.common.loadBalancerClass", restarts: false) { $0.access.common.loadBalancerClass = "x/y" },
     SpecChange("access.common.externalTrafficPolicy", restarts: false) {
       $0.access.common.externalTrafficPolicy = .local
@@ -65,6 +68,9 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("service.labels", restarts: false) { $0.service.labels = ["a": "b"] },
     SpecChange("service.loadBalancerSourceRanges", restarts: false) {
       $0.service.loadBalancerSourceRanges = ["10.0.0.0/8"]
+    },
+    SpecChange("service.allocatesLoadBalancerNodePorts", restarts: false) {
+      $0.service.allocatesLoadBalancerNodePorts = false
     },
     SpecChange("service.loadBalancerClass", restarts: false) { $0.service.loadBalancerClass = "x/y" },
     SpecChange("service.externalTrafficPolicy", restarts: false) { $0.service.externalTrafficPolicy = .local },
@@ -99,6 +105,8 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("acl.configMap", restarts: false) { $0.acl.configMap = "rules" },
     SpecChange("users", restarts: false) { $0.users = [.init(name: "alice")] },
     SpecChange("grants", restarts: false) { $0.grants = [.init(namespace: "shop", prefix: "shop.")] },
+    SpecChange("tls.issuer", restarts: false) { $0.tls.issuer = IssuerReference(name: "ca") },
+    SpecChange("replaceAfter", restarts: false) { $0.replaceAfter = 60 },
     SpecChange("versionDelay", restarts: false) { $0.versionDelay = 1 },
     SpecChange("archive", restarts: true) { $0.archive = .init(bucket: .init(url: "s3://b")) },
     SpecChange("restore", restarts: true) { $0.restore = .init(bucket: .init(url: "s3://b")) },

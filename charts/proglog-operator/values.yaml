@@ -48,6 +48,8 @@ rbac:
   # annotations.
   ingresses: false
   tlsRoutes: false
+  # Lets the operator create cert-manager's Certificates, for spec.tls.issuerRef.
+  certificates: false
   # Lets the operator serve ProgLogMirrors, for which it creates Deployments. With roles of your own, set PROGLOG_OPERATOR_MIRRORS in `env`.
   mirrors: true
 

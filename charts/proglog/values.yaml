@@ -53,6 +53,7 @@ access:
   # The address ranges that load balancers admit, such as [203.0.113.0/24]. Empty: all.
   loadBalancerSourceRanges: []
   loadBalancerClass: ""
+  # Set allocateLoadBalancerNodePorts to false, here or under service, if load balancers send traffic straight to the pods.
   # Cluster, or Local, which preserves the clients' addresses. Empty: the default of Kubernetes, Cluster.
   externalTrafficPolicy: ""
   # Settings for individual pods, such as {pod: mylog-0, advertisedHost: log-0.example.com}. The other fields are
@@ -68,6 +69,9 @@ service:
   loadBalancerClass: ""
   externalTrafficPolicy: ""
 
+# A server whose node has been lost or drained for this long, such as 15m, gets a new volume on another node. Empty: a person decides.
+replaceAfter: ""
+
 leader:
   # Leadership is moved to a server in this zone, such as eu-west-1a. Empty: it stays where the election put it.
   preferredZone: ""
@@ -82,6 +86,8 @@ tls:
   # For Secrets: the servers' Secrets are named PREFIX-0, PREFIX-1, …; adminSecret is the operator's own.
   secretPrefix: ""
   adminSecret: ""
+  # For Secrets: cert-manager fills them from this issuer, such as {name: company-ca, kind: ClusterIssuer}.
+  issuerRef: {}
   # Additional DNS names and IP addresses for every server's certificate.
   extraNames: []
 

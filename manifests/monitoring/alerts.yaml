@@ -33,6 +33,26 @@ groups:
           summary: "ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value }} voters that are ready: the next one lost takes the quorum."
           description: "status.members says which server is away."
           runbook_url: "docs/operations.md#proglogquorumatrisk"
+      - alert: ProgLogNodeLost
+        expr: |
+          proglog_operator_servers_without_node > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A server of ProgLog {{ $labels.namespace }}/{{ $labels.name }} has lost its node."
+          description: "The condition Degraded has the names, and the command that moves a server."
+          runbook_url: "docs/operations.md#proglognodelost"
+      - alert: ProgLogQuorumColocated
+        expr: |
+          proglog_operator_quorum_colocated == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "One node or zone holds a quorum of ProgLog {{ $labels.namespace }}/{{ $labels.name }}, and need not."
+          description: "The condition Degraded has the names, and the command that moves a server."
+          runbook_url: "docs/operations.md#proglogquorumcolocated"
       - alert: ProgLogArchiveBehind
         expr: |
           (time() - proglog_archive_restorable_timestamp_seconds > 1200 or proglog_archive_has_problem == 1) and proglog_raft_is_leader == 1

@@ -79,10 +79,10 @@ rules:
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get, create, patch]
-  # The zones of the servers' nodes, for spec.leader.preferredZone.
+  # The zones and the health of the servers' nodes, and whether there are others to spread over.
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [get]
+    verbs: [get, list]
   # Whether a class exists and its volumes may grow; it belongs to no namespace.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]

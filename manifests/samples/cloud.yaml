@@ -6,6 +6,7 @@ metadata:
   name: orders
 spec:
   replicas: 3
+  replaceAfter: 15m # a server whose node is gone for this long gets a new volume on another
   log:
     # The volume must hold more than the log may: a segment more, and what is being copied.
     retentionBytes: 85899345920 # 80 GiB

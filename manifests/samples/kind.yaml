@@ -19,6 +19,7 @@ metadata:
   name: log
 spec:
   replicas: 3
+  replaceAfter: 15m # a server whose node is gone for this long gets a new volume on another
   storage:
     size: 1Gi
   access:

@@ -6,6 +6,7 @@ metadata:
   name: log
 spec:
   replicas: 3 # bear the loss of one
+  replaceAfter: 15m # a server whose node is gone for this long gets a new volume on another
   storage:
     size: 1Gi
   resources:

@@ -2,8 +2,6 @@ import Basics
 import KubernetesClient
 
 extension ResourceType {
-  static let progLogMirror = ResourceType(
-    group: "proglog.io", version: "v1alpha1", kind: "ProgLogMirror", plural: "proglogmirrors")
   static let deployment = ResourceType(group: "apps", version: "v1", kind: "Deployment", plural: "deployments")
 }
 

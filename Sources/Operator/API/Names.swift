@@ -19,6 +19,9 @@ enum Names {
   /// Set by the StatefulSet controller on each pod.
   static let podNameLabel = "statefulset.kubernetes.io/pod-name"
   static let revisionLabel = "controller-revision-hash"
+  /// Set by Kubernetes on nodes.
+  static let zoneLabel = "topology.kubernetes.io/zone"
+  static let hostLabel = "kubernetes.io/hostname"
   /// Labels and annotations under these belong to the operator, whatever the spec says.
   static let reservedPrefixes = ["app.kubernetes.io/", "proglog.io/", "statefulset.kubernetes.io/", revisionLabel]
 
@@ -82,6 +85,8 @@ enum Names {
 
   /// On a claim: its server is to get another one, of another class or a smaller one.
   static let replacedAnnotation = "proglog.io/replaced"
+  /// On a claim, by a person: with the value `true`, its server is replaced by one with a new volume.
+  static let replaceAnnotation = "proglog.io/replace"
   /// On a ProgLog, by a person: volumes of the class that it names can be had, so they are replaced without a trial.
   static let volumesAvailableAnnotation = "proglog.io/volumes-available"
 
@@ -189,6 +194,7 @@ enum Names {
   /// In the ConfigMap: what teams may use. Read again by logd when it changes.
   static let limitsFile = "limits.yaml"
   static let kafkaAddressesFile = "kafka-addresses.yaml"
+  static let racksFile = "racks.yaml"
   /// Where the Secret of `spec.kafka.usersSecret` is mounted, and its key.
   static let kafkaUsersVolume = "proglog-kafka-users"
   static let kafkaUsersDirectory = "/etc/proglog-kafka-users"

@@ -19,7 +19,7 @@ extension ResourceType {
 
   /// Children that the spec may cease to ask for. Secrets are not among them: who holds keys is CertificateState's.
   static let optionalChildren: [ResourceType] =
-    [.service, .networkPolicy, .podMonitor] + RouteKind.allCases.flatMap(\.types)
+    [.service, .networkPolicy, .podMonitor, .certificate] + RouteKind.allCases.flatMap(\.types)
 }
 
 /// Who a ProgLog is: what its children's names and owner references are made of.

@@ -25,7 +25,8 @@ extension ProgLogSpec {
     externalKafka = try ExternalKafka(reader.object("kafka").object("external"), log: resource.name)
     preferredLeaderZone = try reader.object("leader").string(
       "preferredZone", allowed: "a zone's name, such as eu-west-1a", where: Syntax.isLabelValue)
-    tls = try TLS(reader.object("tls"))
+    replaceAfter = try reader.seconds("replaceAfter", in: 10...365 * 86_400, allowed: "10s to 8760h, such as 15m")
+    tls = try TLS(reader.object("tls"), log: resource.name)
     acl = try AccessControlList(reader.object("acl"))
     users = try User.list(reader)
     pods = try PodSettings(reader)
@@ -153,7 +154,7 @@ extension ProgLogSpec.TLS {
   private static let leafLifetimes: ClosedRange<Int64> = 3600...10 * 365 * 86_400
   private static let trustGracePeriods: ClosedRange<Int64> = 0...86_400
 
-  init(_ reader: SpecReader) throws(InvalidSpec) {
+  init(_ reader: SpecReader, log: String) throws(InvalidSpec) {
     mode = try reader.choice("mode") ?? mode
     leafLifetime =
       try reader.seconds(
@@ -169,6 +170,12 @@ extension ProgLogSpec.TLS {
     extraNames = try reader.texts(
       "extraNames", most: 32, longest: 253, allowed: "a host name, which may begin with *., or an IP address"
     ) { Syntax.isHostPattern($0) || Syntax.isIPAddress($0) }
+    issuer = try IssuerReference(reader.object("issuerRef"))
+    if issuer != nil {
+      guard mode == .secrets else { throw reader.invalid("issuerRef", "needs spec.tls.mode to be Secrets") }
+      secretPrefix = secretPrefix ?? "\(log)-server"
+      adminSecret = adminSecret ?? "\(log)-admin"
+    }
     guard mode == .secrets else { return }
     for (name, secret) in [("secretPrefix", secretPrefix), ("adminSecret", adminSecret)] where secret == nil {
       throw reader.invalid(name, "is missing, but required when spec.tls.mode is Secrets")
@@ -288,6 +295,7 @@ extension ProgLogSpec.ServiceSettings {
       "loadBalancerClass", longest: 253, allowed: "the name of a class such as example.com/internal",
       where: Syntax.isKey)
     externalTrafficPolicy = try reader.choice("externalTrafficPolicy")
+    allocatesLoadBalancerNodePorts = try reader.bool("allocateLoadBalancerNodePorts")
   }
 }
 

@@ -20,6 +20,8 @@ struct ProgLogSpec: Sendable, Hashable {
   var externalKafka = ExternalKafka()
   /// `leader.preferredZone`.
   var preferredLeaderZone: String?
+  /// How long a server's node may be lost or drained before the server gets a new volume, in seconds; nil: a person decides.
+  var replaceAfter: Int64?
   var tls = TLS()
   var acl = AccessControlList()
   var users: [User] = []
@@ -125,6 +127,8 @@ struct ProgLogSpec: Sendable, Hashable {
     /// The policy for Service types that are reachable from outside; nil: keep Kubernetes' default, or the value that
     /// somebody else has set.
     var externalTrafficPolicy: TrafficPolicy?
+    /// Nil keeps the default of Kubernetes.
+    var allocatesLoadBalancerNodePorts: Bool?
   }
 
   /// The Services of single pods.
@@ -160,6 +164,8 @@ struct ProgLogSpec: Sendable, Hashable {
     var adminSecret: String?
     /// Further names and IP addresses of every server's certificate.
     var extraNames: [String] = []
+    /// The issuer that cert-manager fills those Secrets from; nil: the operator creates no Certificates.
+    var issuer: IssuerReference?
 
     enum Mode: String, CaseIterable {
       /// An own authority, which the operator keeps.

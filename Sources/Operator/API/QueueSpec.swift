@@ -1,11 +1,6 @@
 import GroupProtocols
 import KubernetesClient
 
-extension ResourceType {
-  static let progLogQueue = ResourceType(
-    group: "proglog.io", version: "v1alpha1", kind: "ProgLogQueue", plural: "proglogqueues")
-}
-
 /// `spec` of a ProgLogQueue, with its defaults filled in.
 struct QueueSpec: Sendable, Hashable {
   /// As many as one rule of a ProgLogUser can name.

@@ -26,8 +26,8 @@ enum RouteKind: String, CaseIterable, Sendable {
   }
 }
 
-/// How the API server answered when a kind of route was listed.
-enum RouteSupport: Sendable, Hashable {
+/// How the API server answered when an optional kind was listed.
+enum KindSupport: Sendable, Hashable {
   case served(ResourceType)
   case absent
   case forbidden

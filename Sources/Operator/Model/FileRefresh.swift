@@ -7,7 +7,10 @@ struct FileRefresh: Sendable, Hashable {
   /// The pause after an attempt is so many seconds, times the attempt's number.
   private static let pauseSeconds: Int64 = 2
 
-  /// The fingerprint of the files that the server should use.
+  /// With this attempt, six seconds after the first, the operator also sends the files to the server itself.
+  static let attemptWithOverride = 3
+
+  /// The fingerprints of the files and of the certificates that the server should use, with a dot between them.
   var version: String
   /// From 1.
   var attempt = 1
@@ -21,6 +24,12 @@ struct FileRefresh: Sendable, Hashable {
       let attempt = Int(words[1]), (1...maximumAttempts).contains(attempt), let time = UInt32(words[2])
     else { return nil }
     return (FileRefresh(version: version, attempt: attempt), Int64(time))
+  }
+
+  /// The number of attempts for files with that fingerprint, whatever the certificates were.
+  static func attempts(forFiles fingerprint: String, in annotation: String?) -> Int {
+    guard let version = annotation?.prefix(while: { $0 != " " }), version.hasPrefix("\(fingerprint).") else { return 0 }
+    return last(for: String(version), in: annotation)?.request.attempt ?? 0
   }
 
   /// - Returns: nil if it is too early for another attempt, or this was the last.

@@ -10,6 +10,8 @@ struct Observation: Sendable, Hashable {
   var absent: Set<ObjectReference> = []
   /// The answer of each pod's server, by pod name. A pod that is missing here is not running, and was not asked.
   var answers: [String: MemberAnswer] = [:]
+  /// The reports of servers whose pods are being deleted. No quorum counts on them, but without a kubelet they run on, and may lead.
+  var terminating: [String: NodeReport] = [:]
   /// Steps that were refused a moment ago and are not to be tried again yet, in the words of whoever refused them.
   var refusals: [Step.Action: String] = [:]
   /// Why Kubernetes would make no pod of the StatefulSet's template, if it was asked; see `PodTrial`.
@@ -21,7 +23,13 @@ struct Observation: Sendable, Hashable {
   /// The features that the API server supports.
   var capabilities = Capabilities()
   /// The API server's support for each kind of route that was listed.
-  var routeSupport: [RouteKind: RouteSupport] = [:]
+  var routeSupport: [RouteKind: KindSupport] = [:]
+  /// The same for cert-manager's Certificates; nil unless the spec names an issuer.
+  var certificateSupport: KindSupport?
+  /// Some of the nodes that a server might move to. They are read only while one node or zone holds a quorum.
+  var otherNodes: [NodeState] = []
+  /// The nodes of the servers, by name. A node that the operator may not read is missing.
+  var nodes: [String: NodeState] = [:]
 
   var identity: Identity { Identity(resource) }
 
@@ -55,6 +63,17 @@ struct Observation: Sendable, Hashable {
     return pod
   }
 
+  /// Takes the answers of all running pods.
+  mutating func record(_ all: [String: MemberAnswer]) {
+    for (pod, answer) in all {
+      if self[.pod, pod]?.isBeingDeleted != true {
+        answers[pod] = answer
+      } else if answer.report?.identity.name == pod {
+        terminating[pod] = answer.report
+      }
+    }
+  }
+
   private func isOurs(_ pod: KubernetesObject) -> Bool {
     guard let owner = pod.controllerUID else { return pod.labels[Names.instanceLabel] == resource.name }
     return owner == statefulSet?.uid
@@ -84,15 +103,26 @@ extension KubernetesObject {
   /// The time since which no node could be found for this pod, in seconds since 1970.
   var unschedulableSince: Int64? {
     guard let scheduled = condition("PodScheduled"), scheduled["reason"]?.string == "Unschedulable" else { return nil }
-    return scheduled["lastTransitionTime"]?.string.flatMap(OperatorClock.seconds(of:))
+    return scheduled.transitionSeconds
   }
 
   /// As RFC 3339.
   var creationTime: String? { metadata["creationTimestamp"]?.string }
+
+  /// In seconds since 1970.
+  var creationSeconds: Int64? { creationTime.flatMap(OperatorClock.seconds(of:)) }
+
+  /// When this pod became ready or unready, in seconds since 1970.
+  var readinessChange: Int64? { condition("Ready")?.transitionSeconds ?? creationSeconds }
 
   static func isOlder(_ one: KubernetesObject, _ other: KubernetesObject) -> Bool {
     (one.creationTime ?? "", one.namespace, one.name) < (other.creationTime ?? "", other.namespace, other.name)
   }
 
   var isReady: Bool { !isBeingDeleted && condition("Ready")?["status"]?.string == "True" }
+}
+
+extension JSONValue {
+  /// The `lastTransitionTime` of a condition, in seconds since 1970.
+  var transitionSeconds: Int64? { self["lastTransitionTime"]?.string.flatMap(OperatorClock.seconds(of:)) }
 }

@@ -1,3 +1,4 @@
+import Basics
 import KubernetesClient
 import ProgLogClient
 
@@ -14,6 +15,8 @@ struct Step: Sendable, Hashable {
   var refusal: String?
   /// The ProgLogUser that it is for, whose status reports it instead of the log's.
   var user: ObjectKey?
+  /// Whether it is about a server that has failed, as opposed to one that was stopped or is starting.
+  var isFailure = false
 
   enum Action: Sendable, Hashable {
     case create(DesiredObject)
@@ -24,6 +27,8 @@ struct Step: Sendable, Hashable {
     case orphan(uid: String)
     /// Deletes a pod, which the StatefulSet controller then makes anew.
     case restart(onlyIf: DeletePreconditions)
+    /// Removes that very pod, whose kubelet cannot confirm that it has ended.
+    case forceDelete(uid: String)
     /// Annotates a pod, upon which its kubelet updates its files at once.
     case refresh(FileRefresh)
     /// Asks a member of the cluster for a change of it.
@@ -52,6 +57,8 @@ struct Step: Sendable, Hashable {
     /// - Parameter until: in seconds since 1970.
     case setHold(until: Int64, at: String)
     case endHold(until: Int64, at: String)
+    /// The contents may be passwords, and must not be printed.
+    case overrideFiles([ReloadedFile: [String]], at: String)
   }
 
   /// The state on which the decision to recover from a lost quorum was based. The node refuses if it finds another.
@@ -88,6 +95,8 @@ struct Step: Sendable, Hashable {
     case memberCaughtUp = "MemberCaughtUp"
     case memberWiped = "MemberWiped"
     case memberSurplus = "MemberSurplus"
+    case memberReplaced = "MemberReplaced"
+    case leaderUnfit = "LeaderUnfit"
     case leaderMustMove = "LeaderMustMove"
     case leaderZonePreferred = "LeaderZonePreferred"
     case recovering = "Recovering"
@@ -118,6 +127,8 @@ struct Step: Sendable, Hashable {
     case changeInFlight = "ChangeInFlight"
     case trustSpreading = "TrustSpreading"
     case secretMissing = "SecretMissing"
+    case certificatePending = "CertificatePending"
+    case nodeDrained = "NodeDrained"
     case passwordPending = "PasswordPending"
     case configurationPending = "ConfigurationPending"
 
@@ -127,6 +138,11 @@ struct Step: Sendable, Hashable {
     case storageImmutable = "StorageImmutable"
     case storageUnavailable = "StorageUnavailable"
     case podUnschedulable = "PodUnschedulable"
+    case nodeLost = "NodeLost"
+    case serverCrashing = "ServerCrashing"
+    case quorumColocated = "QuorumColocated"
+    case replacementRefused = "ReplacementRefused"
+    case issuerUnavailable = "IssuerUnavailable"
     case archiveFailing = "ArchiveFailing"
     case localBytesTooLarge = "LocalBytesTooLarge"
     case serviceImmutable = "ServiceImmutable"
@@ -165,11 +181,11 @@ extension Step {
   var needsConfirmation: Bool {
     guard isExecutable else { return false }
     switch action {
-    case .restart: return true
+    case .restart, .forceDelete: return true
     case .create(let desired), .change(let desired):
       return desired.type == .statefulSet && desired.object.spec["replicas"] == 0
-    case .administer(.remove): return reason == .claimDeleted
-    case .delete: return reason == .storageReplaced
+    case .administer(.remove): return reason == .claimDeleted || reason == .memberReplaced
+    case .delete: return reason == .storageReplaced || reason == .memberReplaced
     default: return false
     }
   }
@@ -181,6 +197,7 @@ extension Step {
     case .delete: "delete"
     case .orphan: "replace"
     case .restart: "restart"
+    case .forceDelete: "force the deletion of"
     case .refresh: "refresh the files of"
     case .administer(let change): change.verb
     case .certify(let work): work.verb
@@ -215,6 +232,7 @@ extension Step.MembershipChange {
     case .raiseVersion: "raise the cluster's version on"
     case .setHold: "hold retention and merges on"
     case .endHold: "end the hold on"
+    case .overrideFiles: "send the current files to"
     }
   }
 
@@ -225,7 +243,7 @@ extension Step.MembershipChange {
     case .promote: " to a voter"
     case .remove: " from the cluster"
     case .recover: " alone"
-    case .bootstrap, .transferLeadership, .raiseVersion, .setHold, .endHold: ""
+    case .bootstrap, .transferLeadership, .raiseVersion, .setHold, .endHold, .overrideFiles: ""
     }
   }
 }

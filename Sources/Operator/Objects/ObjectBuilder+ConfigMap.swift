@@ -8,6 +8,7 @@ extension ObjectBuilder {
       Names.addressesFile: addressesText(),
       Names.limitsFile: limitsText + quotasText,
       Names.kafkaAddressesFile: kafkaAddressesText,
+      Names.racksFile: racksText,
     ]
     files[Names.restoringPodKey] = restoringPod
     if inputs.tlsMode != .disabled {

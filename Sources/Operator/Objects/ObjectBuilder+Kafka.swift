@@ -14,12 +14,19 @@ extension ObjectBuilder {
     let values: [(String, String?)] = [
       ("PORT", "\(Port.kafka.number)"), ("EXTERNAL_PORT", "\(Port.kafkaExternal.number)"),
       ("ADDRESSES_FILE", "\(Names.configurationDirectory)/\(Names.kafkaAddressesFile)"),
+      ("RACKS_FILE", "\(Names.configurationDirectory)/\(Names.racksFile)"),
       ("USERS_FILE", mountedUsersSecret.map { _ in "\(Names.kafkaUsersDirectory)/\(Names.kafkaUsersFile)" }),
       ("AUTO_CREATE", spec.kafka.autoCreatePartitions.map { "\($0)" }),
     ]
     return values.compactMap { name, value in value.map { Self.variable("PROGLOG_KAFKA_\(name)", $0) } }
-      + [Self.variable("PROGLOG_KAFKA_RACK", from: "metadata.labels['topology.kubernetes.io/zone']")]
+      + [Self.variable("PROGLOG_KAFKA_RACK", from: "metadata.labels['\(Names.zoneLabel)']")]
       + externalCertificateVariables
+  }
+
+  /// `racks.yaml`. Before version 1.35, Kubernetes does not copy a node's zone to its pods.
+  var racksText: String {
+    let lines = inputs.zones.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value.quotedForYAML)\n" }
+    return header + (lines.isEmpty ? "{}\n" : lines.joined())
   }
 
   /// `bootstrap.servers` for clients inside the cluster, and for those outside if they can reach a server.

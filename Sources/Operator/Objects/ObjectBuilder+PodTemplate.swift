@@ -69,6 +69,11 @@ extension ObjectBuilder {
     let settings = spec.pods
     if !settings.nodeSelector.isEmpty { pod["nodeSelector"] = .object(settings.nodeSelector.mapValues { .string($0) }) }
     pod["affinity"] = settings.affinity?.withoutNulls
+    if settings.topologySpreadConstraints == nil, pod[path: "affinity", "podAntiAffinity"] == nil {
+      var affinity = pod["affinity"] ?? [:]
+      affinity["podAntiAffinity"] = defaultAntiAffinity
+      pod["affinity"] = affinity
+    }
     pod["tolerations"] = settings.tolerations.map(Self.normalized)
     pod["priorityClassName"] = settings.priorityClassName.map { .string($0) }
     let constraints = settings.topologySpreadConstraints?.withoutNulls ?? defaultTopologySpreadConstraints
@@ -79,12 +84,22 @@ extension ObjectBuilder {
   /// Over zones first, then over nodes, as far as it can be had: on one node everything still runs.
   private var defaultTopologySpreadConstraints: JSONValue {
     .array(
-      ["topology.kubernetes.io/zone", "kubernetes.io/hostname"].map { key in
+      [Names.zoneLabel, Names.hostLabel].map { key in
         [
           "maxSkew": 1, "topologyKey": .string(key), "whenUnsatisfiable": "ScheduleAnyway",
           "labelSelector": ["matchLabels": .object(Names.selector(name))],
         ]
       })
+  }
+
+  /// The scheduler ignores all spread constraints on a node that lacks the key of one, and lets free resources outweigh them
+  /// (kubernetes#102136). It scores each of these terms by itself.
+  private var defaultAntiAffinity: JSONValue {
+    let terms = [Names.zoneLabel, Names.hostLabel].map { key -> JSONValue in
+      let selector: JSONValue = ["matchLabels": .object(Names.selector(name))]
+      return ["weight": 100, "podAffinityTerm": ["topologyKey": .string(key), "labelSelector": selector]]
+    }
+    return ["preferredDuringSchedulingIgnoredDuringExecution": .array(terms)]
   }
 
   /// The API server stores no empty texts of tolerations: the list must compare equal to what was stored.
@@ -118,6 +133,8 @@ extension ObjectBuilder {
       "readinessProbe": probe("/readyz", period: 5, failures: 2),
       "securityContext": Self.containerSecurityContext,
       "volumeMounts": mounts,
+      // The kubelet then copies the last lines of a failed server into the pod's status.
+      "terminationMessagePolicy": "FallbackToLogsOnError",
     ]
     container["imagePullPolicy"] = spec.imagePullPolicy.map { .string($0.rawValue) }
     container["resources"] = resources()

@@ -31,6 +31,7 @@ extension ObjectBuilder {
       service["loadBalancerSourceRanges"] = .array(settings.loadBalancerSourceRanges.map { .string($0) })
     }
     service["loadBalancerClass"] = settings.loadBalancerClass.map { .string($0) }
+    service["allocateLoadBalancerNodePorts"] = settings.allocatesLoadBalancerNodePorts.map { .bool($0) }
     service["loadBalancerIP"] = override?.loadBalancerIP.map { .string($0) }
     return service
   }

@@ -15,7 +15,7 @@ struct ObjectBuilder: Equatable {
   func supportingObjects() -> [DesiredObject] {
     let guards = [networkPolicy(), disruptionBudget()].compactMap { $0 }
     let ways = [headlessService(), clientService()] + inputs.ordinals.map(podService) + routes()
-    return [serviceAccount(), configMap()] + guards + ways + [podMonitor()].compactMap { $0 }
+    return [serviceAccount(), configMap()] + guards + ways + certificateResources() + [podMonitor()].compactMap { $0 }
   }
 
   /// The frame of every object: who it is, whose it is, and a fingerprint of `body`.
@@ -69,6 +69,10 @@ extension ObjectBuilder {
     var serviceKafkaNodePort: Int64?
     /// The version in which the API server has the routes that the spec asks for; nil: it has none, or the spec asks for none.
     var routeType: ResourceType?
+    /// Whether the API server lets the operator use cert-manager's Certificates.
+    var hasCertificateKind = false
+    /// The zones of the pods that have one, by the pods' names.
+    var zones: [String: String] = [:]
     /// How many pods may be evicted at once; nil: no budget is wanted.
     var disruptionsAllowed: Int?
     /// Whether the log's cluster has ever begun.

@@ -5,6 +5,8 @@ import ProgLogClient
 struct Member: Sendable, Hashable {
   var name: String
   var isReady: Bool
+  var node: String?
+  var zone: String?
   /// `host:port` for gRPC and for the JSON API; nil while there is none.
   var address: String?
   var httpAddress: String?
@@ -19,6 +21,8 @@ struct Member: Sendable, Hashable {
   init(_ ordinal: Int, _ situation: Situation) {
     name = situation.podName(ordinal)
     isReady = situation.pod(ordinal)?.isReady ?? false
+    node = situation.nodeName(ordinal)
+    zone = situation.zone(ordinal)
     let builder = situation.builder
     if builder.spec.access.common.type == .clusterIP {
       let host = "\(Names.podService(builder.name, ordinal)).\(builder.identity.namespace).svc"
@@ -39,6 +43,8 @@ struct Member: Sendable, Hashable {
   /// - Parameter previous: what was known of it before, for what nobody can be asked about now.
   func status(previous: JSONValue?, isClusterKnown: Bool) -> JSONValue {
     var status: JSONValue = ["name": .string(name), "ready": .bool(isReady)]
+    status["node"] = node.map { .string($0) }
+    status["zone"] = zone.map { .string($0) }
     status["address"] = address.map { .string($0) }
     status["httpAddress"] = httpAddress.map { .string($0) }
     guard isClusterKnown else {

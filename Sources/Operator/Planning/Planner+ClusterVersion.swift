@@ -39,7 +39,7 @@ extension Planner {
   func clusterVersion(_ situation: Situation, beside others: [Step]) -> [Step] {
     guard let rise = VersionRise(situation), rise.since != nil, rise.due <= situation.observation.time,
       let leader = situation.cluster.leaderPod,
-      others.allSatisfy({ $0.isRefused || $0.reason == .trustSpreading || !$0.isOfLog })
+      others.allSatisfy({ $0.isRefused && !$0.isFailure || $0.reason == .trustSpreading || !$0.isOfLog })
     else { return [] }
     return [
       administer(

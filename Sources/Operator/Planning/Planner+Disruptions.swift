@@ -13,7 +13,7 @@ extension Planner {
     let goingOrComing = goingOrComing(situation)
     var blocker: String?
     var result: [Step] = []
-    for step in repairs + membership + replacement {
+    for step in leadership(situation) + memberReplacements(situation) + repairs + membership + replacement {
       result.append(heldBack(step, by: blocker))
       // A restart waits for another restart; members may change while a new server's pod starts.
       if case .restart = step.action, let other = goingOrComing.leaving {
@@ -39,7 +39,9 @@ extension Planner {
   private func blocksOthers(_ step: Step) -> Bool {
     switch step.reason {
     // A member that is nobody's business holds up nothing.
-    case .unknownMember: false
+    case .unknownMember, .replacementRefused: false
+    // A replacement may be waiting for one of the later steps.
+    case .memberReplaced: step.heldBackBy == nil
     default: true
     }
   }
@@ -50,10 +52,11 @@ extension Planner {
   /// that.
   private func goingOrComing(_ situation: Situation) -> (leaving: String?, any: String?) {
     let pods = situation.ordinals.map { ($0, situation.pod($0)) }
-    let leaving = pods.first { $0.1?.isBeingDeleted == true }.map { situation.podName($0.0) }
+    let leaving = pods.compactMap(\.1).first { $0.isBeingDeleted && !situation.lacksKubelet($0) }?.name
     let any = pods.first { _, pod in
       guard let pod, !pod.isReady else { return pod == nil }
       return pod.isBeingDeleted || staleness(pod, situation) == nil || !Self.isServerReady(pod)
+        || situation.lacksKubelet(pod)
     }.map { situation.podName($0.0) }
     return (leaving, any)
   }

@@ -6,14 +6,14 @@ extension Planner {
   /// - Parameter others: the rest of the plan. Leadership is moved last, so that it never works against a restart or a change of members.
   func leaderZone(_ situation: Situation, beside others: [Step]) -> [Step] {
     guard let zone = situation.spec.preferredLeaderZone, !situation.spec.isHibernated else { return [] }
-    let pods = situation.wanted.compactMap(situation.pod).filter(\.isReady)
-    if pods.count == situation.spec.replicas, !pods.contains(where: { situation.zone(of: $0) == zone }) {
-      let found = pods.map { "\($0.name): \(situation.zone(of: $0) ?? "unknown")" }.joined(separator: ", ")
+    let pods = situation.wanted.filter { situation.pod($0)?.isReady == true }
+    if pods.count == situation.spec.replicas, !pods.contains(where: { situation.zone($0) == zone }) {
+      let found = pods.map { "\(situation.podName($0)): \(situation.zone($0) ?? "unknown")" }.joined(separator: ", ")
       return [
         refuse(
           .zoneUnavailable, progLog(situation),
           because: "no server is in zone \(zone) of spec.leader.preferredZone (\(found)); a server's zone is the label "
-            + "\(Situation.zoneLabel) of its pod, or else of its node")
+            + "\(Names.zoneLabel) of its pod, or else of its node")
       ]
     }
     guard let target = preference(zone, situation, others).target, let leader = situation.cluster.leaderPod,
@@ -44,7 +44,7 @@ extension Planner {
   ) -> (target: LeaderMove.Target?, message: String) {
     let cluster = situation.cluster
     guard let leader = cluster.leader else { return (nil, "there is no leader") }
-    let inZone = situation.wanted.filter { situation.pod($0).flatMap(situation.zone(of:)) == zone }
+    let inZone = situation.wanted.filter { situation.zone($0) == zone }
     if inZone.isEmpty { return (nil, "no server is in the zone") }
     if inZone.map(situation.podName).contains(leader.identity.name) { return (nil, "the leader is in the zone") }
     guard !situation.observation.resource.isPaused else { return (nil, "the log is paused") }
@@ -65,37 +65,16 @@ extension Step {
   }
 }
 
-extension ResourceType {
-  static let node = ResourceType(version: "v1", kind: "Node", plural: "nodes", isNamespaced: false)
-}
-
 extension Situation {
-  static let zoneLabel = "topology.kubernetes.io/zone"
-
-  /// Only recent versions of Kubernetes copy the label from the node to the pod.
-  func zone(of pod: KubernetesObject) -> String? {
-    pod.labels[Self.zoneLabel]
-      ?? pod.spec["nodeName"]?.string.flatMap { observation[.node, $0]?.labels[Self.zoneLabel] }
-  }
-
-  /// The nodes that must be read to know the servers' zones.
-  var nodesWithZones: [ObjectReference] {
-    guard spec.preferredLeaderZone != nil else { return [] }
-    let names = observation.pods.filter { $0.labels[Self.zoneLabel] == nil }.compactMap { $0.spec["nodeName"]?.string }
-    return Set(names).sorted().map { ObjectReference(type: .node, name: $0) }
-  }
-
   /// Attempts for another zone do not count.
   fileprivate var recordedLeaderMove: LeaderMove {
     let recorded = observation.resource.status["leaderZone"]
     return LeaderMove(status: recorded?["preferred"]?.string == spec.preferredLeaderZone ? recorded : nil)
   }
 
-  /// A server with a full disk, a damaged segment or missing files would hand leadership over again.
   fileprivate func isFitToLead(_ ordinal: Int) -> Bool {
     let name = podName(ordinal)
-    guard let member = cluster.member(name), let report = cluster.reports[name] else { return false }
-    return member.role == .voter && cluster.isCaughtUp(member) && member.progress?.refusesEntries != true
-      && report.hasSpace && report.problem == nil && deletedClaim(ordinal) == nil
+    return cluster.member(name).map(cluster.wouldKeepLeadership) == true && fitness(name) == .fit
+      && deletedClaim(ordinal) == nil
   }
 }

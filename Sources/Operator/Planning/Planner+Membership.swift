@@ -135,7 +135,7 @@ extension Planner {
     return cluster.members.compactMap { member in
       let name = member.identity.name
       guard member.role == .learner, let ordinal = situation.ordinal(of: name), situation.wanted.contains(ordinal),
-        isAsMember(member, cluster), situation.deletedClaim(ordinal) == nil
+        isAsMember(member, cluster), situation.mayJoin(ordinal)
       else { return nil }
       if cluster.isCaughtUp(member) {
         return administer(
@@ -152,8 +152,7 @@ extension Planner {
     let cluster = situation.cluster
     return situation.wanted.compactMap { ordinal in
       let name = situation.podName(ordinal)
-      guard cluster.member(name) == nil, situation.pod(ordinal)?.isBeingDeleted == false,
-        situation.deletedClaim(ordinal) == nil
+      guard cluster.member(name) == nil, situation.pod(ordinal)?.isBeingDeleted == false, situation.mayJoin(ordinal)
       else { return nil }
       guard let report = cluster.reports[name] else {
         // A pod that does not run says so itself.
@@ -175,7 +174,8 @@ extension Planner {
     func isLeader(_ member: ClusterMember) -> Bool { member.identity == cluster.leader?.identity }
     let leaving = cluster.members.compactMap { member -> (rank: Int, member: ClusterMember)? in
       guard let ordinal = situation.ordinal(of: member.identity.name), situation.wanted.contains(ordinal),
-        situation.claimAtRisk(ordinal) != nil, member.role == .learner || cluster.voters.count > 1
+        situation.claimAtRisk(ordinal) != nil, situation.outage(ordinal) == nil,
+        member.role == .learner || cluster.voters.count > 1
       else { return nil }
       return (isLeader(member) ? 2 : situation.pod(ordinal)?.isReady == true ? 1 : 0, member)
     }
@@ -242,16 +242,11 @@ extension Planner {
       return voter.identity.name != leader && (situation.wanted.contains(ordinal) || !staysForGood)
         && cluster.isCaughtUp(voter) && isAsMember(voter, cluster)
     }
-    let fresh = candidates.first { voter in
-      guard let ordinal = situation.ordinal(of: voter.identity.name), let pod = situation.pod(ordinal) else {
-        return false
-      }
-      return staleness(pod, situation) == nil && situation.deletedClaim(ordinal) == nil
-    }
-    let target = fresh ?? candidates.first
-    var step = administer(
-      .transferLeadership(to: target?.identity.name, at: leader), leader, .leaderMustMove, because: because)
-    if target == nil { step.heldBackBy = "no other remaining voter is caught up" }
+    let needsEndpoint = situation.fitness(leader).isReachable
+    let names = candidates.map(\.identity.name).filter { !needsEndpoint || situation.fitness($0).isReachable }
+    let target = best(of: names, situation)
+    var step = administer(.transferLeadership(to: target, at: leader), leader, .leaderMustMove, because: because)
+    if target == nil { step.heldBackBy = "no other remaining voter is \(candidates.isEmpty ? "caught up" : "ready")" }
     return step
   }
 
@@ -262,6 +257,13 @@ extension Planner {
 
   private func address(_ ordinal: Int, _ situation: Situation) -> String {
     "\(Names.memberHost(situation.name, ordinal, in: situation.builder.identity.namespace)):\(Port.rpc.number)"
+  }
+}
+
+extension Situation {
+  /// A server that is lost or about to be replaced is neither added nor promoted, and no other waits for that.
+  fileprivate func mayJoin(_ ordinal: Int) -> Bool {
+    deletedClaim(ordinal) == nil && outage(ordinal) == nil && (spec.replicas == 1 || whyReplaced(ordinal) == nil)
   }
 }
 

@@ -7,10 +7,10 @@ extension Planner {
     brokerAddresses(situation) + routes(situation) + externalCertificate(situation)
   }
 
-  /// The objects that these steps and the leader's zone depend on, and that no cache holds.
+  /// The objects that these steps depend on, and that no cache holds.
   func outsideReferences(_ situation: Situation) -> [ObjectReference] {
     let secret = situation.builder.externalCertificateSecret.map { ObjectReference(type: .secret, name: $0) }
-    return [secret].compactMap(\.self) + situation.nodesWithZones
+    return [secret].compactMap(\.self)
   }
 
   /// Any server may become the leader, and clients must then reach that one.

@@ -11,6 +11,8 @@ struct QuorumLoss: Sendable, Hashable {
   var survivor: NodeReport
   var speaking: Int
   var quorum: Int
+  /// The UIDs of the other servers' claims, except those that are known to be new.
+  var otherClaims: [String]
 
   /// Nil while a quorum answers, may do so by itself, or works without the operator hearing it; and while nobody answers.
   init?(_ situation: Situation) {
@@ -26,6 +28,10 @@ struct QuorumLoss: Sendable, Hashable {
     self.survivor = survivor
     self.speaking = speaking.count
     quorum = cluster.quorum
+    otherClaims = situation.ordinals.filter { ordinal in
+      let name = situation.podName(ordinal)
+      return name != survivor.identity.name && cluster.reports[name].map { $0.clusterID != nil } ?? true
+    }.compactMap { situation.claim($0)?.uid }
     newClusterID = Self.newClusterID(after: clusterID, lastIndex: Int64(clamping: survivor.lastIndex))
   }
 
@@ -36,7 +42,14 @@ struct QuorumLoss: Sendable, Hashable {
     return end == 0 && survivor.lastIndex > 1 ? nil : end
   }
 
-  var lostFrom: String { lostAfter.map { "offset \($0)" } ?? "the end of its log" }
+  /// A clause about what a recovery loses.
+  static func cost(lastIndex: UInt64, lostAfter: UInt64?) -> String {
+    "whatever was acknowledged after entry \(lastIndex) is lost: records of every topic"
+      + (lostAfter.map { " (in the topic 'log' from offset \($0) on)" } ?? "")
+      + ", the progress of groups and queues, and changes of topics, users and settings"
+  }
+
+  var cost: String { Self.cost(lastIndex: survivor.lastIndex, lostAfter: lostAfter) }
 
   /// The ID of a cluster that continues from an entry of another. It is derived from both, so its origin can be told.
   static func newClusterID(after clusterID: String, lastIndex: Int64) -> String {
@@ -59,8 +72,9 @@ struct QuorumLoss: Sendable, Hashable {
       "lastIndex": .integer(Int64(clamping: survivor.lastIndex)),
       "message": .string(
         "\(speaking) of the voters answer and a quorum is \(quorum). If the others will never come back, annotate the "
-          + "ProgLog with \(Names.recoverAnnotation)=\(token): \(survivor.identity.name) then continues alone, and "
-          + "acknowledged records that it does not have, from \(lostFrom) on, are lost"),
+          + "ProgLog with \(Names.recoverAnnotation)=\(token): \(survivor.identity.name) then continues alone, the "
+          + "others' claims are deleted, and \(cost)"),
+      "abandonedClaims": .array(otherClaims.map(JSONValue.string)),
     ]
     status["lostAfter"] = lostAfter.map { .integer(Int64(clamping: $0)) }
     return status
@@ -105,12 +119,13 @@ extension Situation {
     guard let pod = observation[.pod, name] else { return "Pod \(name) is yet to be created" }
     let ready = pod.condition("Ready")
     // Kubernetes writes there until when it has to be gone. On a node that is not heard of (`Unknown`) nothing ends it.
-    let deletion = ready?["status"]?.string == "Unknown" ? nil : pod.metadata["deletionTimestamp"]?.string
+    let isStuck = ready?["status"]?.string == "Unknown" || lacksKubelet(pod)
+    let deletion = isStuck ? nil : pod.metadata["deletionTimestamp"]?.string
     let end = deletion.map { OperatorClock.seconds(of: $0) ?? observation.time }
-    let start = (ready?["lastTransitionTime"]?.string ?? pod.creationTime).flatMap { OperatorClock.seconds(of: $0) }
+    let start = pod.readinessChange
     guard let change = end ?? start, observation.time - change < Self.returnGrace else { return nil }
     if end != nil { return "Pod \(name) is still stopping" }
-    let age = pod.creationTime.flatMap(OperatorClock.seconds(of:)).map { observation.time - $0 } ?? 0
+    let age = pod.creationSeconds.map { observation.time - $0 } ?? 0
     return "Pod \(name) \(age < Self.returnGrace ? "is starting" : "has just stopped answering")"
   }
 }
@@ -134,13 +149,12 @@ extension Planner {
       var because =
         "\(loss.speaking) of \(cluster.voters.count) voters answer and a quorum is \(loss.quorum): see status.recovery"
       if asked != nil { because += "; the annotation \(Names.recoverAnnotation) is not the token given there" }
-      return [pending(.quorumLost, progLog(situation), because: because)]
+      return [refuse(.quorumLost, progLog(situation), because: because)]
     }
     let survivor = loss.survivor.identity.name
     var step = administer(
       .recover(at: survivor, loss.claim), survivor, .recovering,
-      because: "the annotation \(Names.recoverAnnotation) gives up cluster \(loss.clusterID); records from "
-        + "\(loss.lostFrom) on may be lost")
+      because: "the annotation \(Names.recoverAnnotation) gives up cluster \(loss.clusterID); \(loss.cost)")
     // Record the loss first: otherwise nobody would report it if the operator died in between.
     if situation.observation.resource.status[path: "recovery", "token"]?.string != loss.token {
       step.heldBackBy = "it must be recorded in status.recovery first"
@@ -154,6 +168,9 @@ extension Planner {
     let cluster = situation.cluster
     // Nobody can be asked; what was found before is not forgotten.
     guard !cluster.clusterIDs.isEmpty else { return }
+    if status["lastRecovery"]?.object != nil {
+      status["lastRecovery"]?["abandonedClaims"] = .array(situation.abandonedClaims.map(JSONValue.string))
+    }
     let offered = status["recovery"]
     status["recovery"] = QuorumLoss(situation)?.status
     guard let offered, let abandoned = offered["clusterID"]?.string, let lastIndex = offered["lastIndex"]?.integer
@@ -164,7 +181,11 @@ extension Planner {
       "time": .string(OperatorClock { situation.observation.time }.text()), "abandonedClusterID": .string(abandoned),
       "clusterID": .string(newClusterID), "lastIndex": .integer(lastIndex),
     ]
-    for field in ["survivor", "lostAfter"] { done[field] = offered[field] }
+    for field in ["survivor", "lostAfter", "abandonedClaims"] { done[field] = offered[field] }
+    done["earlierClusterIDs"] = .array(situation.abandonedClusterIDs.filter { $0 != abandoned }.map(JSONValue.string))
+    let cost = QuorumLoss.cost(
+      lastIndex: UInt64(clamping: lastIndex), lostAfter: offered["lostAfter"]?.integer.map(UInt64.init(clamping:)))
+    done["message"] = .string("ProgLog \(situation.observation.resource.key) recovered from a lost quorum, and \(cost)")
     status["lastRecovery"] = done
   }
 }

@@ -3,32 +3,6 @@ import ProgLogClient
 
 /// Restarts: of servers that are down first, of healthy ones only as long as the cluster can spare them, of the leader last.
 extension Planner {
-  /// After this a pod without a node needs attention. An autoscaler has added one by then. In seconds.
-  static let schedulingTimeout: Int64 = 300
-
-  /// Waits for pods that do not serve; shown beside whatever else is done.
-  func unready(_ situation: Situation) -> [Step] {
-    if situation.spec.isHibernated {
-      return situation.observation.pods.map {
-        pending(.podNotReady, situation.reference(pod: $0.name), because: "it is shutting down")
-      }
-    }
-    return situation.ordinals.compactMap { ordinal in
-      let pod = situation.pod(ordinal)
-      guard pod?.isReady != true else { return nil }
-      if pod == nil, let words = situation.observation.podRefusal {
-        return refuse(
-          .podRefused, situation.reference(pod: ordinal), because: "Kubernetes refuses to create it: \(words)")
-      }
-      if let pod, let since = pod.unschedulableSince, situation.observation.time - since >= Self.schedulingTimeout {
-        return refuse(.podUnschedulable, situation.reference(pod: ordinal), because: Self.whyNotReady(pod))
-      }
-      return pending(
-        .podNotReady, situation.reference(pod: ordinal),
-        because: pod.map(Self.whyNotReady) ?? "the StatefulSet has not created it yet")
-    }
-  }
-
   /// Pods that are down and that being made anew would repair, whether or not a quorum is left: those of an older template, which
   /// a newer one must reach (kubernetes#67250), and those without a claim. What answers is not down, ready or not: it may be
   /// a voter that waits for its leader.
@@ -38,7 +12,7 @@ extension Planner {
     let ordinals = situation.ordinals
     let renewed = situation.wanted.filter(situation.isFreeForNewClaim).compactMap { situation.pod($0) }
     let stale = ordinals.filter { situation.deletedClaim($0) == nil }.compactMap { situation.pod($0) }.filter { pod in
-      !pod.isBeingDeleted && !pod.isReady && situation.cluster.reports[pod.name] == nil
+      !pod.isBeingDeleted && !pod.isReady && situation.cluster.reports[pod.name] == nil && !situation.lacksKubelet(pod)
     }
     return renewed.map { pod in
       restart(pod, .claimDeleted, asSeen: false, because: "its claim was deleted, and no records depend on it")
@@ -82,9 +56,7 @@ extension Planner {
   /// A pod that runs and became ready, or ceased to be, a short while ago.
   private func changedLately(_ situation: Situation) -> String? {
     situation.observation.pods.first { pod in
-      guard isRunning(pod), let change = pod.condition("Ready")?["lastTransitionTime"]?.string ?? pod.creationTime,
-        let time = OperatorClock.seconds(of: change)
-      else { return false }
+      guard isRunning(pod), let time = pod.readinessChange else { return false }
       return situation.observation.time - time < Self.electionGrace
     }?.name
   }
@@ -94,7 +66,7 @@ extension Planner {
     situation.wanted.first { ordinal in
       guard let pod = situation.pod(ordinal) else { return true }
       return !pod.isReady && situation.cluster.reports[pod.name] == nil && staleness(pod, situation) == nil
-        && pod.condition("PodScheduled")?["status"]?.string != "False"
+        && pod.condition("PodScheduled")?["status"]?.string != "False" && !situation.lacksKubelet(pod)
     }.map(situation.podName)
   }
 
@@ -166,38 +138,5 @@ extension Planner {
     return Step(
       action: .restart(onlyIf: preconditions), object: ObjectReference(type: .pod, name: pod.name), reason: reason,
       because: because)
-  }
-
-  /// The first thing that a person would look up with `kubectl describe pod`.
-  private static func whyNotReady(_ pod: KubernetesObject) -> String {
-    if pod.isBeingDeleted { return "it is being deleted" }
-    if let scheduled = pod.condition("PodScheduled"), scheduled["status"]?.string == "False" {
-      return "it is not scheduled: \(scheduled["message"]?.string ?? "no reason given")"
-    }
-    if pod.status["phase"]?.string == "Pending", pod.status["containerStatuses"] == nil {
-      return "it has not been started on a node yet"
-    }
-    // Those before it first, for which it waits.
-    let initial = (pod.status["initContainerStatuses"]?.array ?? []).filter { $0["ready"]?.bool != true }
-    for container in initial + (pod.status["containerStatuses"]?.array ?? []) {
-      let title = isServer(container) ? "its container" : "its container \(container["name"]?.string ?? "")"
-      if let reason = container[path: "state", "waiting", "reason"]?.string, reason != "PodInitializing" {
-        return "\(title) is waiting: \(reason)"
-      }
-      if let reason = container[path: "state", "terminated", "reason"]?.string { return "\(title) ended: \(reason)" }
-      if container["started"]?.bool == false { return "\(title) is starting" }
-    }
-    if let first = initial.first { return "its container \(first["name"]?.string ?? "") must finish first" }
-    return "it does not answer its readiness probe yet"
-  }
-
-  /// Whether the server itself answers its probes, whatever becomes of containers beside it.
-  static func isServerReady(_ pod: KubernetesObject) -> Bool {
-    (pod.status["containerStatuses"]?.array ?? []).contains { isServer($0) && $0["ready"]?.bool == true }
-  }
-
-  /// Whether an entry in a pod's container statuses is the server's.
-  private static func isServer(_ container: JSONValue) -> Bool {
-    container["name"].map { $0.string == Names.container } ?? true
   }
 }

@@ -55,10 +55,7 @@ extension Situation {
   fileprivate var isDownForLong: Bool {
     if observation.resource.condition("Ready")?["reason"]?.string == Step.Reason.podRefused.rawValue { return true }
     return wanted.compactMap(pod).contains { pod in
-      guard !pod.isReady,
-        let change = pod.condition("Ready")?["lastTransitionTime"]?.string ?? pod.creationTime,
-        let time = OperatorClock.seconds(of: change)
-      else { return false }
+      guard !pod.isReady, let time = pod.readinessChange else { return false }
       return observation.time - time >= Self.returnGrace
     }
   }

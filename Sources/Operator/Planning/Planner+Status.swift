@@ -2,6 +2,9 @@ import KubernetesClient
 import ProgLogClient
 
 extension Planner {
+  /// The reason of `Degraded` while nothing has failed.
+  static let expectedReason = "AsExpected"
+
   /// The status that the resource should have. Equal to the one that it has when nothing changed: times are kept.
   /// - Parameters:
   ///   - steps: what is still to be done.
@@ -21,9 +24,12 @@ extension Planner {
     }
     status["observedGeneration"] = .integer(resource.generation)
     status["plan"] = .array(steps.map(\.status))
-    let findings = steps + [archiveFailure(in: status, of: resource)].compactMap(\.self)
+    // A lost quorum explains most of what else is wrong.
+    let ordered = steps.filter { $0.reason == .quorumLost } + steps.filter { $0.reason != .quorumLost }
+    let findings = ordered + [archiveFailure(in: status, of: resource)].compactMap(\.self)
     let ready = ready(findings, resource, assessment.valid?.situation.spec)
-    var conditions = [ready, progressing(steps), degraded(findings)] + [held(assessment)].compactMap(\.self)
+    var conditions = [ready, progressing(steps), degraded(findings, assessment.valid?.situation)]
+    if let held = held(assessment) { conditions.append(held) }
     if let overlap = assessment.valid?.situation.grantsOverlap { conditions.append(overlap) }
     let underWay = ready.isTrue ? steps.first(where: \.isUnderWay) : nil
     let readyGeneration = underWay == nil ? nil : generationServed(before: resource)
@@ -54,7 +60,7 @@ extension Planner {
     status["plan"] = []
     status["conditions"] = [
       Condition("Ready", false, "Deleting", because), Condition("Progressing", true, "Deleting", because),
-      Condition("Degraded", false, "AsExpected", "nothing needs attention"),
+      Condition("Degraded", false, Self.expectedReason, "nothing needs attention"),
     ].status(of: resource, now: now)
     return status
   }
@@ -131,7 +137,7 @@ extension Planner {
     }
     // A log that is ready stays so meanwhile, and `observedGeneration` tells that a new spec is not in force yet.
     if resource.condition("Ready")?["status"] != "True",
-      let step = steps.first(where: { $0.reason == .configurationPending })
+      let step = steps.first(where: { [.configurationPending, .certificatePending].contains($0.reason) })
     {
       return Condition("Ready", false, step.reason.rawValue, step.sentence)
     }
@@ -158,7 +164,7 @@ extension Planner {
     return Condition("Progressing", true, step.reason.rawValue, step.sentence)
   }
 
-  private func degraded(_ steps: [Step]) -> Condition {
+  func degraded(_ steps: [Step], _ situation: Situation?) -> Condition {
     // A log of the first release runs without TLS because nobody asked for it; that is no fault of today.
     let refused = steps.filter { $0.isRefused && $0.reason != .tlsModeImmutable }
     let failed = steps.compactMap { step in step.refusal.map { "cannot \(step.title): \($0)" } }
@@ -167,10 +173,25 @@ extension Planner {
       return Condition(
         "Degraded", true, refused.first?.reason.rawValue ?? "StepFailed", sentences.joined(separator: "; "))
     }
+    if let interruption = situation?.whyClientsCannotWrite ?? steps.first(where: \.isFailure)?.sentence {
+      return Condition("Degraded", false, "Interrupted", "\(interruption); this may end by itself")
+    }
     let waiting = steps.first { $0.isWaiting && !Step.Reason.harmless.contains($0.reason) }
-    return Condition(
-      "Degraded", false, "AsExpected",
-      waiting.map { "nothing has failed; waiting for \($0.object)" } ?? "nothing needs attention")
+    guard let waiting else { return Condition("Degraded", false, Self.expectedReason, "nothing needs attention") }
+    // A lost server that is being replaced looks like a new one.
+    let voters = situation?.cluster.voters.count ?? 0
+    let wanted = situation?.spec.replicas ?? 0
+    let state = voters > 0 && voters < wanted ? "\(voters) of \(wanted) servers vote" : "nothing has failed"
+    return Condition("Degraded", false, Self.expectedReason, "\(state); waiting for \(waiting.object)")
+  }
+}
+
+extension Situation {
+  /// Nil also before the first start and during hibernation.
+  fileprivate var whyClientsCannotWrite: String? {
+    guard builder.inputs.hasCluster, !spec.isHibernated else { return nil }
+    guard let leader = cluster.leaderPod else { return "no leader answers, so clients may be unable to write" }
+    return fitness(leader).isReachable ? nil : "Pod \(leader) leads, but \(fitness(leader).clause)"
   }
 }
 
@@ -181,7 +202,7 @@ extension Step.Reason {
     .userRemoved, .claimDeleted, .holdInvalid, .usersSecretMissing, .usersSecretInvalid,
     .volumeTrial, .storageUnavailable, .archiveFailing, .addressInvalid, .routeUnsupported, .routeNotAccepted,
     .externalCertificateInvalid, .externalCertificatePending, .zoneUnavailable, .configurationPending,
-    .localBytesTooLarge,
+    .localBytesTooLarge, .quorumColocated, .replacementRefused, .issuerUnavailable, .certificatePending,
   ]
 }
 

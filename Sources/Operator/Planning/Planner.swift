@@ -32,7 +32,7 @@ struct Planner: Sendable {
   private func converge(_ contents: Assessment.Contents) -> [Step] {
     let situation = contents.situation
     // Pods cannot start before the Secrets and the ConfigMap that they mount.
-    var steps = contents.certificates.steps
+    var steps = issuance(contents) + contents.certificates.steps
     steps += userSettings(situation)
     steps += supportingObjects(contents)
     steps += surplusObjects(contents)
@@ -64,7 +64,7 @@ struct Planner: Sendable {
           because: "its controller has not yet seen generation \(statefulSet.generation)"))
     }
     steps += disruptions(situation, isTemplateSettled: isTemplateSettled, canRepair: canRepair)
-    return steps + claimsAtRisk(situation) + surplusClaims(situation) + unready(situation)
+    return steps + claimsAtRisk(situation) + surplusClaims(situation) + unready(situation) + colocation(situation)
   }
 
   /// For one who wants to work on the log undisturbed: the plan goes on being told, and nothing of it done.
@@ -103,6 +103,8 @@ struct Planner: Sendable {
       ClientAddress.nodePort(.kafkaExternal, of: $0)
     }
     builder.inputs.routeType = builder.spec.externalKafka.route.flatMap { observation.routeSupport[$0.kind]?.type }
+    builder.inputs.hasCertificateKind = observation.certificateSupport?.type != nil
+    for ordinal in builder.inputs.ordinals { builder.inputs.zones[draft.podName(ordinal)] = draft.zone(ordinal) }
     switch observation.turn {
     case .none: break
     case .granted: builder.inputs.isInTurn = true

@@ -6,8 +6,7 @@ import ProgLogClient
 extension Situation {
   /// The claim of a server, if it is being deleted.
   func deletedClaim(_ ordinal: Int) -> KubernetesObject? {
-    let claim = observation[.persistentVolumeClaim, Names.claim(name, ordinal)]
-    return claim?.isBeingDeleted == true ? claim : nil
+    claim(ordinal).flatMap { $0.isBeingDeleted ? $0 : nil }
   }
 
   /// The same, if stopping the server now could cost records: the cluster counts on it, or what it has is not known.
@@ -32,7 +31,8 @@ extension Situation {
 
   /// Whether a server is to be made anew for the sake of another claim, which costs nothing now.
   func isFreeForNewClaim(_ ordinal: Int) -> Bool {
-    guard deletedClaim(ordinal) != nil, let pod = self.pod(ordinal), !pod.isBeingDeleted else { return false }
+    guard deletedClaim(ordinal) != nil, let pod = self.pod(ordinal), !pod.isBeingDeleted, !lacksKubelet(pod)
+    else { return false }
     // One that is on no node does not keep the claim: it goes by itself.
     return claimAtRisk(ordinal) == nil && pod.condition("PodScheduled")?["status"]?.string != "False"
   }

@@ -60,7 +60,7 @@ struct Situation {
   /// Whether a server is no member any more. Only a leader's committed configuration is believed.
   func hasLeftCluster(_ ordinal: Int) -> Bool {
     guard let leader = cluster.leader, leader.isConfigurationCommitted, !leader.members.isEmpty,
-      cluster.clusterIDs.count == 1
+      cluster.clusterIDs.count == 1 || cluster.clusterIDs.subtracting(abandonedClusterIDs) == [leader.clusterID ?? ""]
     else { return false }
     return cluster.member(podName(ordinal)) == nil
   }

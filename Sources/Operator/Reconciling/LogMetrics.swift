@@ -12,6 +12,9 @@ final class LogMetrics: Sendable {
     var hasLeader: Bool?
     var members: [ClusterMember.Role: Int] = [:]
     var readyMembers: [ClusterMember.Role: Int] = [:]
+    var isQuorumColocated = false
+    /// Servers whose nodes are not ready, deleted or drained.
+    var serversWithoutNode = 0
     /// Steps that are still to be taken, waited for or refused.
     var planLength = 0
     /// The step that the plan waits at; nil when it is empty, or something can be done.
@@ -48,6 +51,8 @@ final class LogMetrics: Sendable {
         samples.gauge("proglog_operator_members", Double(sample.members[role] ?? 0), dimensions: labels)
         samples.gauge("proglog_operator_members_ready", Double(sample.readyMembers[role] ?? 0), dimensions: labels)
       }
+      samples.gauge("proglog_operator_quorum_colocated", sample.isQuorumColocated ? 1 : 0, dimensions: labels)
+      samples.gauge("proglog_operator_servers_without_node", Double(sample.serversWithoutNode), dimensions: labels)
       samples.gauge("proglog_operator_plan_steps", Double(sample.planLength), dimensions: labels)
       let blocked = sample.obstacle == nil ? .zero : entry.blockedSince.duration(to: now)
       samples.gauge("proglog_operator_plan_blocked_seconds", blocked / .seconds(1), dimensions: labels)
@@ -64,6 +69,8 @@ final class LogMetrics: Sendable {
     .init("proglog_operator_has_leader", "Whether a ProgLog's cluster has a leader; absent while it hibernates."),
     .init("proglog_operator_members", "Members of a ProgLog's cluster, by role."),
     .init("proglog_operator_members_ready", "Members of a ProgLog's cluster whose pods are ready, by role."),
+    .init("proglog_operator_quorum_colocated", "Whether one node or zone holds a ProgLog's quorum and need not."),
+    .init("proglog_operator_servers_without_node", "Servers of a ProgLog whose nodes are lost or drained."),
     .init("proglog_operator_plan_steps", "Steps left in a ProgLog's plan, including those waited for or refused."),
     .init("proglog_operator_plan_blocked_seconds", "How long a ProgLog's plan has been waiting at the same step."),
     .init(
@@ -85,6 +92,8 @@ extension LogMetrics.Sample {
       let pod = situation.observation[.pod, member.identity.name]
       if pod?.isReady == true { readyMembers[member.role, default: 0] += 1 }
     }
+    isQuorumColocated = steps.contains { $0.reason == .quorumColocated }
+    serversWithoutNode = steps.count { [.nodeLost, .nodeDrained].contains($0.reason) }
     planLength = steps.count
     // A refused step makes the log Degraded, which has its own alert. Waiting for other logs is no obstacle either: a
     // log that does not come back raises its own alert.

@@ -1,3 +1,4 @@
+import Basics
 import KubernetesClient
 import ProgLogClient
 
@@ -100,6 +101,10 @@ struct AdminMemberClient: MemberClient {
         _ = try await client.raiseVersion(to: version, supportedBy: members, at: address)
       case .setHold(let until, _): _ = try await client.setHold(until: until, at: address)
       case .endHold(let until, _): _ = try await client.endHold(until: until, at: address)
+      case .overrideFiles(let files, _):
+        for file in ReloadedFile.allCases {
+          if let contents = files[file] { try await client.override(file, with: contents, at: address) }
+        }
       }
     }
   }

@@ -6,19 +6,20 @@ extension Observer {
   func listRoutes(_ spec: ProgLogSpec, in observation: inout Observation) async throws(KubernetesError) {
     let recorded = RouteKind.recorded(in: observation.resource)
     for kind in RouteKind.allCases where kind == spec.externalKafka.route?.kind || recorded.contains(kind) {
-      let support = try await list(kind, in: &observation)
+      let support = try await list(kind.types, in: &observation)
       observation.routeSupport[kind] = support
     }
   }
 
-  private func list(_ kind: RouteKind, in observation: inout Observation) async throws(KubernetesError) -> RouteSupport
+  /// Lists the log's objects in the first of these versions of a kind that the API server has.
+  func list(_ versions: [ResourceType], in observation: inout Observation) async throws(KubernetesError) -> KindSupport
   {
     let identity = observation.identity
-    for type in kind.types {
+    for type in versions {
       do {
-        let routes = try await api.list(
+        let objects = try await api.list(
           type, namespace: identity.namespace, labelSelector: "\(Names.instanceLabel)=\(identity.name)")
-        for route in routes.items { observation[type, route.name] = route }
+        for object in objects.items { observation[type, object.name] = object }
         return .served(type)
       } catch {
         if error.isForbidden { return .forbidden }

@@ -10,6 +10,7 @@ struct Observer: Sendable {
   let capabilities: @Sendable () -> Capabilities
   /// Seconds since 1970.
   let time: @Sendable () -> Int64
+  let nodeCache = NodeCache()
 
   /// Absence in a cache means little: the object may lack our labels, or be newer than the cache. Before we create
   /// something we ask.
@@ -31,7 +32,12 @@ struct Observer: Sendable {
     try await lookUp(planner.foreign(outline) + unwatched(observation), in: &observation)
     try await lookUp(planner.outsideReferences(outline), in: &observation)
     try await listRoutes(outline.spec, in: &observation)
-    observation.answers = await ask(observation, credentials(outline.builder, observation))
+    if outline.spec.tls.issuer != nil {
+      let support = try await list([.certificate], in: &observation)
+      observation.certificateSupport = support
+    }
+    try await readNodes(outline, in: &observation)
+    observation.record(await ask(observation, credentials(outline.builder, observation)))
     let assessment = planner.assess(observation)
     guard let valid = assessment.valid, try await lookUp(planner.needed(valid), in: &observation) else {
       return assessment
@@ -136,7 +142,7 @@ struct Observer: Sendable {
   private func endpoint(
     _ pod: KubernetesObject, _ observation: Observation, _ credentials: MemberEndpoint.Credentials
   ) -> MemberEndpoint? {
-    guard !pod.isBeingDeleted, let ip = pod.status["podIP"]?.string, pod.status["phase"]?.string == "Running",
+    guard let ip = pod.status["podIP"]?.string, pod.status["phase"]?.string == "Running",
       let ordinal = Names.ordinal(pod.name, of: observation.resource.name)
     else { return nil }
     return MemberEndpoint(
@@ -152,7 +158,7 @@ extension Step.MembershipChange {
     switch self {
     case .bootstrap(let pod, _), .add(_, _, let pod), .promote(_, let pod), .remove(_, let pod),
       .transferLeadership(_, let pod), .recover(let pod, _), .raiseVersion(_, _, let pod), .setHold(_, let pod),
-      .endHold(_, let pod):
+      .endHold(_, let pod), .overrideFiles(_, let pod):
       pod
     }
   }

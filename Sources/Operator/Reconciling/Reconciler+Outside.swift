@@ -1,10 +1,11 @@
 extension Reconciler {
-  /// Routes, the certificate's Secret and its arrival in the pods are not watched.
+  /// Routes, Certificates, the certificate's Secret and its arrival in the pods are not watched.
   func untilOutsideIsPolled(_ steps: [Step]) -> Duration? {
     steps.compactMap { step -> Duration? in
       switch step.reason {
-      case .routePending, .externalCertificatePending: Self.trustInterval
-      case .routeUnsupported, .routeNotAccepted, .externalCertificateInvalid: Self.foreignObjectInterval
+      case .routePending, .externalCertificatePending, .certificatePending: Self.trustInterval
+      case .routeUnsupported, .routeNotAccepted, .externalCertificateInvalid, .issuerUnavailable:
+        Self.foreignObjectInterval
       default: nil
       }
     }.min()

@@ -175,6 +175,9 @@ struct Reconciler: Sendable {
     case .create(let desired), .change(let desired): try await apply(desired)
     case .delete(let uid): try await delete(type, key, onlyIf: .uid(uid), .background)
     case .restart(let preconditions): try await delete(type, key, onlyIf: preconditions, .background)
+    case .forceDelete(let uid):
+      do { try await api.forceDelete(pod: key, uid: uid) } catch { throw .kubernetes(error) }
+      view.expectations.deleted(type, key, uid: uid)
     case .orphan(let uid): try await delete(type, key, onlyIf: .uid(uid), .orphan)
     case .certify(let work): try await write(work, situation)
     case .adopt(let owners, let version):
@@ -296,7 +299,7 @@ extension Reconciler {
     let delays = [
       untilStepsAdvance(planned.steps, assessment, hasActed: hasActed), untilOutsideIsPolled(planned.steps),
       untilLeaderMoves(status, at: time), untilVersionRises(assessment), untilArchiveIsDue(assessment),
-      refusals.pause(at: time),
+      untilServersAreChecked(assessment), refusals.pause(at: time),
     ]
     return delays.compactMap(\.self).min()
   }
@@ -450,21 +453,40 @@ extension Reconciler {
     logger[metadataKey: "reconcile"].map { [Names.reconcileAnnotation: "\($0)"] } ?? [:]
   }
 
+  /// Every topic and queue may have lost something, and their teams do not see the log's status.
+  private func reportRecovery(of log: KubernetesObject, logger: Logger) async {
+    guard let message = log.status[path: "lastRecovery", "message"]?.string else { return }
+    logger.warning("\(message)")
+    let resources = [ResourceType.progLogTopic, .progLogQueue].flatMap { view.children($0, of: log.key) }
+    for object in [log] + resources.filter({ ($0.status["id"] ?? $0.status["queue"]) != nil }) {
+      await events.record(.warning, reason: "Recovered", message, about: object)
+    }
+  }
+
   /// Says what is new: steps that are now refused, and conditions that turned.
   private func report(
     from old: KubernetesObject, to new: KubernetesObject, _ steps: [Step], logger: Logger
   ) async {
     let known = Set(old.status["plan"]?.array ?? [])
     for step in steps where step.isRefused && step.isOfLog && !known.contains(step.status) {
-      logger.warning(
-        "\(step.object) needs attention", metadata: ["reason": "\(step.reason.rawValue)", "because": "\(step.because)"])
+      logger.log(
+        level: step.reason == .quorumLost ? .error : .warning, "\(step.object) needs attention",
+        metadata: ["reason": "\(step.reason.rawValue)", "because": "\(step.because)"])
     }
+    if old.abandonedClusterIDs != new.abandonedClusterIDs { await reportRecovery(of: new, logger: logger) }
+    // A planned restart makes the log unready too.
+    let isWaitingForPod = new.condition("Ready")?["reason"]?.string == Step.Reason.podNotReady.rawValue
+    let degraded = new.condition("Degraded")
+    let isExpected =
+      degraded?["status"] == "True"
+      ? isWaitingForPod && !steps.contains(where: \.isFailure) : degraded?["reason"]?.string == Planner.expectedReason
     for type in ["Ready", "Degraded", Planner.heldCondition, "GrantsOverlap"] {
       guard let condition = new.condition(type), let reason = condition["reason"]?.string else { continue }
       let (before, after) = (old.condition(type)?["status"]?.string ?? "False", condition["status"]?.string)
       let isSameReason = old.condition(type)?["reason"]?.string == reason
       guard before != after || (type != "Ready" && after == "True" && !isSameReason) else { continue }
-      let isGood = (type == "Ready") == (after == "True") && reason != Planner.outOfSpaceReason
+      let isGood =
+        type == "Ready" ? after == "True" || isExpected : after != "True" && reason != Planner.outOfSpaceReason
       let message = condition["message"]?.string ?? ""
       logger.log(
         level: isGood ? .notice : .warning, "\(type) is \(after ?? "Unknown")",

@@ -139,10 +139,15 @@ struct QueuePlan {
   /// A queue that is created again would deliver finished jobs a second time, or skip unfinished ones.
   private func checkCreation(of name: String, for resource: KubernetesObject) throws(TeamRefusal) {
     let status = resource.status
-    guard status["queue"]?.string == name, status["clusterID"]?.string == input.clusterID else { return }
+    // A recovery keeps the records under another ID. The pass that makes it still sees the offer in the log's status.
+    let offered = input.log.status[path: "recovery", "clusterID"]?.string
+    guard status["queue"]?.string == name, let served = status["clusterID"]?.string,
+      served == input.clusterID || served == offered || input.log.abandonedClusterIDs.contains(served)
+    else { return }
+    let fate = served == input.clusterID ? "deleted" : "deleted or lost in a recovery"
     throw TeamRefusal(
       .queueDeleted,
-      "queue '\(name)' was deleted, and a new one would not know which records are finished. To start again at "
+      "queue '\(name)' was \(fate), and a new one would not know which records are finished. To start again at "
         + "\(GroupSetting.start.rawValue), delete this resource and apply it again")
   }
 

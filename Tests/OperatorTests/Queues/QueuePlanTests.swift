@@ -129,6 +129,23 @@ import Testing
     expect(resource([:], ["status": ["queue": "shop.mail", "clusterID": "earlier"]]), nil, "Changing")
   }
 
+  @Test(
+    "a deleted queue is not created again after a recovery",
+    arguments: [
+      ["recovery": ["clusterID": "a"]], ["lastRecovery": ["abandonedClusterID": "a"]],
+      ["lastRecovery": ["abandonedClusterID": "b", "earlierClusterIDs": ["a"]]],
+    ] as [JSONValue])
+  func recovered(status: JSONValue) {
+    let served = resource([:], ["status": ["queue": "shop.mail", "clusterID": "a"]])
+    var input = input([served], nil)
+    input.log.content["status"] = status
+    guard case .refused(let refusal) = QueuePlan(input).verdicts[served.key] else {
+      Issue.record("it is created")
+      return
+    }
+    #expect(refusal.reason == .queueDeleted)
+  }
+
   @Test("a marked queue is kept unless its own log and resource still ask for the deletion")
   func reprieves() {
     var misnamed = queue(owner: marked)

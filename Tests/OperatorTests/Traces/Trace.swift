@@ -10,6 +10,9 @@ struct Trace {
   /// Passes in which nine servers can be exchanged, one after the other, with space to spare.
   static let healed = 150
 
+  /// Seconds without writes after the fault of one node. In this model, elections and transfers often fail by chance.
+  static let longestOutage = 25
+
   let seed: UInt64
   var mistake: TraceMistake?
   /// Names with two digits, which the API allows no more.
@@ -36,6 +39,37 @@ struct Trace {
   /// In one seed of five the operator loses its way to most servers in the end.
   var isCutOff: Bool { seed % 5 == 0 }
 
+  /// In two seeds of five the pods run on nodes that fail, with local volumes.
+  var hasNodes: Bool { [1, 3].contains(seed % 5) && !isWide }
+
+  /// A node of the settled log, which does not hold a quorum, fails for good.
+  private func loseNode(_ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]) {
+    guard world.canClientsWrite, subjects.allSatisfy({ !$0.isServing || $0.left.isEmpty }),
+      let victim = world.chance(50) ? world.raft?.leader?.name : world.pods.last?.name,
+      let index = world.nodes.firstIndex(where: { $0.name == world[.pod, victim]?.nodeName })
+    else { return }
+    let lost = world.pods.filter { $0.nodeName == world.nodes[index].name }
+    guard lost.count <= world.pods.count / 2 else { return }
+    world.setFault(TraceNode.Fault.allCases.randomElement(using: &world.random), of: index)
+    var outage = 0
+    for _ in 0..<2 * Self.longestOutage {
+      tick(&world, &history)
+      pass(&subjects, &world, history)
+      if !world.canClientsWrite { outage += 1 }
+    }
+    if outage > Self.longestOutage { return world.violate("clients cannot write for \(outage) s after a node's fault") }
+    for pod in lost where world.spec.replaceAfter == nil { world.requestReplacement(of: pod.name) }
+    finish(&world, &history, &subjects)
+  }
+
+  /// Each operator makes a pass with fresh caches and without faults.
+  private func pass(_ subjects: inout [TraceOperator], _ world: inout TraceWorld, _ history: TraceHistory) {
+    for index in subjects.indices {
+      subjects[index].sync(history, &world, nil)
+      _ = subjects[index].pass(&world, nil)
+    }
+  }
+
   private func misspellEndpoint(at second: Int, _ world: inout TraceWorld) {
     guard isTiered, second == Int(seed % 47) else { return }
     world.setEndpoint(TraceWorld.wrongEndpoint, losingStatus: seed % 2 == 0)
@@ -52,10 +86,7 @@ struct Trace {
       world.isolated = Set(pods.prefix(isIsolated ? 1 : 0))
       world.tell("the operator reaches only \(pods.prefix(reached))")
       tick(&world, &history)
-      for index in subjects.indices {
-        subjects[index].sync(history, &world, nil)
-        _ = subjects[index].pass(&world, nil)
-      }
+      pass(&subjects, &world, history)
     }
   }
 
@@ -71,6 +102,7 @@ struct Trace {
     var world = TraceWorld(seed: seed, isVerbose: isVerbose)
     world.installations = Set(installations.compactMap(\.self))
     if isWide { world.makeWide() }
+    if hasNodes { world.addNodes() }
     if hasTeams { world.addTeams(seed: seed) }
     if hasTeams, hasQueues { world.addQueues(seed: seed) }
     if isTiered { world.setEndpoint(TraceWorld.rightEndpoint) }
@@ -82,6 +114,7 @@ struct Trace {
       tick(&world, &history)
       // It comes to life first, or does not.
       if second > 15 || second % 3 == 2, world.chance(faults.percent) { faults.strike(&world) }
+      if second > 10 { world.disturbNodes() }
       misnameClass(at: second, &world)
       misspellEndpoint(at: second, &world)
       world.runTeams()
@@ -89,6 +122,7 @@ struct Trace {
       for index in subjects.indices { run(&subjects[index], &world, history, faults) }
     }
     if world.violations.isEmpty { converge(&world, &history, &subjects) }
+    if hasNodes, world.violations.isEmpty { loseNode(&world, &history, &subjects) }
     if isCutOff, !world.isBeyondHelp { cutOff(&world, &history, &subjects) }
     return world
   }
@@ -129,18 +163,20 @@ struct Trace {
       world.installations.remove(holder)
       subjects.removeAll { $0.installation == holder }
     }
+    finish(&world, &history, &subjects)
+  }
+
+  private func finish(_ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]) {
     var left: [Step] = []
     var teams = TraceOperator.TeamsState.unknown
     var quiet = 0
     for _ in 0..<Self.healed where world.violations.isEmpty {
       for _ in 0..<3 { tick(&world, &history) }
-      for index in subjects.indices {
-        subjects[index].sync(history, &world, nil)
-        _ = subjects[index].pass(&world, nil)
-      }
+      pass(&subjects, &world, history)
       guard let subject = subjects.first(where: \.isServing) else { continue }
       (left, teams) = (subject.left, subject.teams)
-      let isStuck = left.contains(where: \.isRefused) && !left.contains { $0.isExecutable || $0.isWaiting }
+      let isStuck =
+        left.contains { $0.isRefused && !$0.isFailure } && !left.contains { $0.isExecutable || $0.isWaiting }
       quiet = (left.isEmpty || isStuck || world.isBeyondHelp) && teams != .busy ? quiet + 1 : 0
       if quiet == 3 { break }
     }
@@ -235,6 +271,7 @@ extension TraceWorld {
     // A single server has what no other has, and so have those without which there is no quorum.
     case .claimDeleted:
       spec.replicas == 1 || (raft.map { raft in raft.voters.count { isLive($0.identity) } < raft.quorum } ?? true)
+    case .replacementRefused: spec.replicas == 1
     case .storageImmutable: spec.replicas == 1 || raft == nil
     // Nothing had been begun when the spec became smaller.
     case .staleClaims: bootstraps == 0

@@ -56,9 +56,19 @@ enum TraceMistake: String, CaseIterable, Sendable {
   case ignoresKeptQueues
   /// The status does not list a queue before it is deleted.
   case deletesQueuesUnannounced
+  /// A leader whose pod is not ready keeps leading.
+  case keepsUnreadyLeader
+  /// Nobody looks where else the servers could run.
+  case ignoresColocation
+  /// A pod on a dead node is taken for one that is starting or stopping.
+  case ignoresNodes
+  /// A server is replaced whatever the state of the others.
+  case replacesWithoutQuorum
 
   func mislead(_ observation: inout Observation) {
     switch self {
+    case .ignoresColocation: observation.otherNodes = []
+    case .ignoresNodes: observation.nodes = [:]
     case .restartsDuringElection: observation.time += 1000
     case .trustsStorageClass:
       let name = observation.resource.spec[path: "storage", "storageClassName"]
@@ -141,6 +151,8 @@ enum TraceMistake: String, CaseIterable, Sendable {
         }
     case .restartsWithoutQuorum:
       return freed(steps) { $0.heldBackBy == "a quorum of the other voters must be caught up" }
+    case .keepsUnreadyLeader: return steps.filter { $0.reason != .leaderUnfit }
+    case .replacesWithoutQuorum: return freed(steps) { $0.heldBackBy?.contains("other voters must be ready") == true }
     case .restartsSeveral: return freed(steps) { $0.heldBackBy?.hasPrefix("one at a time") == true }
     case .removesWithoutQuorum:
       return freed(steps) { $0.heldBackBy == "a quorum of the other voters must be caught up first" }
@@ -165,7 +177,8 @@ enum TraceMistake: String, CaseIterable, Sendable {
     case .ignoresChangeInFlight, .bootstrapsBesideSilence, .restartsDuringElection, .ignoresDeletedClaims, .triesNoPod,
       .leavesForeignKeys, .servesWhatIsAnothers, .trustsRestoredOwners, .deletesTopicsByCache, .trustsStorageClass,
       .deletesUndeletedTopic, .ignoresMirrors, .recordsUnprovedService, .trustsSilence, .deletesQueuesByCache,
-      .trustsRestoredQueues, .retriesQueueDeletion, .ignoresKeptQueues, .deletesQueuesUnannounced:
+      .trustsRestoredQueues, .retriesQueueDeletion, .ignoresKeptQueues, .deletesQueuesUnannounced, .ignoresColocation,
+      .ignoresNodes:
       return steps
     }
   }

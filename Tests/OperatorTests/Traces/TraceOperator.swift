@@ -103,7 +103,10 @@ struct TraceOperator {
       }
     }
     if !executable.isEmpty, let next = plan(resource, world) { (steps, situation) = next }
-    left = steps
+    left = steps.filter { $0.reason != .quorumColocated }
+    if faults?.has(.staleCaches) != true, executable.isEmpty, !resource.isPaused {
+      world.check(planner.degraded(steps, situation))
+    }
     if let faults, faults.has(.restartedOperator), world.chance(2) { return false }
     writeStatus(resource, situation, &world, faults)
     teams = serveTopics(situation, &world, faults)
@@ -193,9 +196,11 @@ struct TraceOperator {
         observation.objects[reference] = KubernetesObject(["allowVolumeExpansion": true])
       }
     }
-    for pod in observation.pods where !pod.isBeingDeleted && pod.status["phase"]?.string == "Running" {
-      observation.answers[pod.name] = world.answer(of: pod)
+    for pod in observation.pods where pod.status["phase"]?.string == "Running" {
+      observation.record([pod.name: world.answer(of: pod)])
     }
+    observation.otherNodes = world.nodes.map { $0.state(at: world.time) }
+    for node in observation.otherNodes { observation.nodes[node.name] = node }
     // An object missing from the cache is fetched before it is created.
     if observation.statefulSet == nil { observation[.statefulSet, TraceWorld.name] = world.statefulSet }
     return observation
@@ -249,7 +254,7 @@ extension Step {
   /// One of these at a time.
   var isDisruptive: Bool {
     switch action {
-    case .administer, .restart: true
+    case .administer, .restart, .forceDelete: true
     default: false
     }
   }

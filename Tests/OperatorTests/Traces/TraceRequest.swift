@@ -57,7 +57,16 @@ extension TraceWorld {
   }
 
   private mutating func answer(to request: TraceRequest) -> TraceAnswer {
+    if request.step.reason == .memberReplaced, !isExcused(request), raft?.leader != nil {
+      checkReplacement(of: request.step.object.name.replacing("data-", with: ""))
+    }
     switch request.step.action {
+    case .forceDelete(let uid):
+      let name = request.step.object.name
+      guard (self[.pod, name]?.uid ?? uid) == uid else { return .refused }
+      checkVolume(name, request)
+      deletePod(name, grace: 0)
+      return .deleted(.pod, key(request.step.object), uid: uid)
     case .create(let desired), .change(let desired): return apply(desired, request)
     case .delete(let uid): return deleteClaim(request.step.object, uid, request)
     case .restart(let preconditions): return restart(request.step.object.name, preconditions, request)
@@ -96,6 +105,10 @@ extension TraceWorld {
     }
     if desired.type == .persistentVolumeClaim {
       for field in ["annotations", "ownerReferences"] { metadata[field] = desired.object.metadata[field] }
+      // An apply leaves the fields of other managers.
+      if let request = existing?.metadata[path: "annotations", Names.replaceAnnotation] {
+        metadata["annotations"] = (metadata["annotations"] ?? [:]).setting(Names.replaceAnnotation, request)
+      }
     }
     content["metadata"] = metadata
     if desired.type == .persistentVolumeClaim, existing == nil { content["status"] = ["phase": "Pending"] }
@@ -142,7 +155,7 @@ extension TraceWorld {
     if let raft, isMember(pod, of: raft), !claim.isPending, !isSpared, !isExcused(request) {
       violate("the claim of \(pod), a member, is deleted")
     }
-    if let objection = objection(toDeleting: claim, of: pod, request) {
+    if request.step.reason != .memberReplaced, let objection = objection(toDeleting: claim, of: pod, request) {
       violate("the claim of \(pod) is deleted, but \(objection)")
     }
     markDeleted(object.type, object.name)
@@ -209,7 +222,7 @@ extension TraceWorld {
     case .bootstrap, .recover:
       violate("nobody has consented to \(request.step.title)")
       return .refused
-    case .raiseVersion, .setHold, .endHold:
+    case .raiseVersion, .setHold, .endHold, .overrideFiles:
       violate("no server supports what comes of \(request.step.title)")
       return .refused
     case .add(let identity, _, _):
@@ -267,7 +280,8 @@ extension TraceWorld {
   private mutating func checkRemoval(_ member: ClusterMember, _ leader: NodeIdentity, _ request: TraceRequest) {
     let name = member.identity.name
     if member.identity == leader { violate("\(name) is removed while it leads") }
-    guard !isExcused(request), let asked = try? ProgLogSpec(of: request.resource),
+    guard !isExcused(request), request.step.reason != .memberReplaced,
+      let asked = try? ProgLogSpec(of: request.resource),
       let ordinal = Names.ordinal(name, of: Self.name)
     else { return }
     let claim = claim(ofPod: name)

@@ -88,6 +88,8 @@ import Testing
       (.trustsSilence, "a token for losing records"), (.deletesQueuesByCache, "queue shop."),
       (.trustsRestoredQueues, "no resource has asked this log"), (.retriesQueueDeletion, "spared for its workers"),
       (.ignoresKeptQueues, "the ProgLog keeps it"), (.deletesQueuesUnannounced, "did not announce"),
+      (.keepsUnreadyLeader, "clients cannot write for"), (.ignoresColocation, "holds a quorum"),
+      (.ignoresNodes, "a member is lost"), (.replacesWithoutQuorum, "the last sound copies"),
     ])
   func plantedLoss(mistake: TraceMistake, violation: String) {
     let traces = (Self.firstSeeds[mistake, default: 0]..<600).lazy.map { Trace(seed: $0, mistake: mistake) }
@@ -97,6 +99,7 @@ import Testing
         case .trustsStorageClass: trace.hasBadClass
         case .recordsUnprovedService: trace.isTiered
         case .trustsSilence: trace.isCutOff
+        case .keepsUnreadyLeader, .ignoresColocation, .ignoresNodes, .replacesWithoutQuorum: trace.hasNodes
         default: trace.hasTeams
         }
       return isMeant && trace.run().violations.contains { $0.contains(violation) }

@@ -7,7 +7,7 @@ import ProgLogClient
 extension TraceWorld {
   mutating func runControllers() {
     if let set = statefulSet, chance(80) { runStatefulSet(set) }
-    for pod in pods { runNode(pod) }
+    for pod in pods where !runWithoutKubelet(pod) { runNode(pod) }
     for (name, claim) in objects[.persistentVolumeClaim] ?? [:] {
       if claim.isPending, Self.givesVolumes(claim.spec) {
         edit(.persistentVolumeClaim, name) { $0["status"] = ["phase": "Bound"] }
@@ -19,7 +19,8 @@ extension TraceWorld {
         continue
       }
       // A claim in use is protected.
-      guard self[.pod, String(name.dropFirst(Names.dataVolume.utf8.count + 1))] == nil else { continue }
+      let user = self[.pod, String(name.dropFirst(Names.dataVolume.utf8.count + 1))]
+      guard user == nil || !nodes.isEmpty && user?.nodeName == nil else { continue }
       if raft.map({ isMember(disks[claim.uid], of: $0) }) ?? true { hasLostVolumes = true }
       remove(.persistentVolumeClaim, name)
     }

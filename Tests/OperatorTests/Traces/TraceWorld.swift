@@ -95,6 +95,8 @@ struct TraceWorld {
   /// Nil: the log has no grants, topics or users.
   var teams: TraceTeams?
   var queues: TraceQueues?
+  /// Empty: the pods run without being scheduled.
+  var nodes: [TraceNode] = []
 
   var violations: [String] = []
   var transcript: [String] = []
@@ -150,6 +152,9 @@ struct TraceWorld {
     metadata["uid"] = .string(old?.uid ?? "uid-\(revision)")
     metadata["resourceVersion"] = .string("\(revision)")
     metadata["generation"] = .integer(old.map { $0.spec == object.spec ? $0.generation : $0.generation + 1 } ?? 1)
+    if old == nil, !nodes.isEmpty, [.pod, .persistentVolumeClaim].contains(type) {
+      metadata["creationTimestamp"] = timestamp
+    }
     object.content["metadata"] = metadata
     objects[type]?[name] = object
     versions[type] = revision
@@ -203,9 +208,10 @@ struct TraceWorld {
   // MARK: Who runs
 
   func isUp(_ pod: KubernetesObject) -> Bool {
-    guard !pod.isBeingDeleted, pod.status["phase"]?.string == "Running", let process = processes[pod.uid] else {
-      return false
-    }
+    let node = node(of: pod)
+    guard node?.hasKubelet == false ? node?.fault == .deadKubelet : !pod.isBeingDeleted,
+      pod.status["phase"]?.string == "Running", let process = processes[pod.uid]
+    else { return false }
     return process.isUpFrom <= time
   }
 

@@ -330,6 +330,11 @@ spec:
                       minLength: 1
                       maxLength: 253
                       pattern: '^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
+                    allocateLoadBalancerNodePorts:
+                      description: >-
+                        Set it to false if the load balancer sends traffic straight to the pods. Only for type
+                        LoadBalancer. Kubernetes keeps the node ports that a Service already has.
+                      type: boolean
                     externalTrafficPolicy:
                       description: >-
                         Which nodes forward traffic from outside. Cluster: all nodes, each with its own address as the
@@ -470,6 +475,11 @@ spec:
                       minLength: 1
                       maxLength: 253
                       pattern: '^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
+                    allocateLoadBalancerNodePorts:
+                      description: >-
+                        Set it to false if the load balancer sends traffic straight to the pods. Only for type
+                        LoadBalancer. Kubernetes keeps the node ports that a Service already has.
+                      type: boolean
                     externalTrafficPolicy:
                       description: >-
                         Which nodes forward traffic from outside. Cluster: all nodes, each with its own address as the
@@ -491,6 +501,18 @@ spec:
                       minLength: 1
                       maxLength: 63
                       pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
+                replaceAfter:
+                  description: >-
+                    When a server's node has been unready, deleted or drained for this long, the server is removed from
+                    the cluster, its claim is deleted, and a new server copies the log. 10s to 8760h, such as 15m: longer
+                    than a node takes to reboot. Without it, the status names an annotation that does the same.
+                  type: string
+                  minLength: 2
+                  maxLength: 24
+                  pattern: '^([0-9]{1,5}h)?([0-9]{1,6}m)?([0-9]{1,8}s)?$'
+                  x-kubernetes-validations:
+                    - rule: duration(self) >= duration('10s') && duration(self) <= duration('8760h')
+                      message: must be 10s to 8760h
                 tls:
                   description: >-
                     How servers, clients and the operator authenticate each other, and whether traffic is encrypted.
@@ -499,8 +521,11 @@ spec:
                   default: {}
                   x-kubernetes-validations:
                     - rule: >-
-                        !has(self.mode) || self.mode != 'Secrets' || (has(self.secretPrefix) && has(self.adminSecret))
-                      message: mode Secrets needs secretPrefix and adminSecret
+                        !has(self.mode) || self.mode != 'Secrets' || has(self.issuerRef)
+                        || (has(self.secretPrefix) && has(self.adminSecret))
+                      message: mode Secrets needs secretPrefix and adminSecret, or issuerRef
+                    - rule: "!has(self.issuerRef) || has(self.mode) && self.mode == 'Secrets'"
+                      message: issuerRef needs mode Secrets
                   properties:
                     mode:
                       description: >-
@@ -514,8 +539,8 @@ spec:
                       default: Managed
                     leafLifetime:
                       description: >-
-                        Mode Managed: the lifetime of certificates, 1h to 87600h, such as 2160h. They are renewed well
-                        before they expire.
+                        Mode Managed, or with issuerRef: the lifetime of certificates, 1h to 87600h, such as 2160h. They
+                        are renewed well before they expire.
                       type: string
                       minLength: 2
                       maxLength: 24
@@ -553,6 +578,31 @@ spec:
                       minLength: 1
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                    issuerRef:
+                      description: >-
+                        Mode Secrets: the operator creates cert-manager's Certificates with this issuer, for the servers,
+                        itself and spec.users. secretPrefix then defaults to NAME-server, and adminSecret to NAME-admin.
+                      type: object
+                      required: [name]
+                      properties:
+                        name:
+                          description: The name of the issuer. An Issuer must be in the log's namespace.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                        kind:
+                          description: Issuer, which is the default, ClusterIssuer, or the kind of an external issuer.
+                          type: string
+                          minLength: 1
+                          maxLength: 63
+                          pattern: '^[A-Za-z0-9]+$'
+                        group:
+                          description: The API group of an external issuer.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                     extraNames:
                       description: >-
                         Additional DNS names and IP addresses for every server's certificate, such as your own DNS name
@@ -1428,6 +1478,12 @@ spec:
                       ready:
                         description: Whether the server answers requests.
                         type: boolean
+                      node:
+                        description: The node of the pod. While the pod has none, the last one that used its volume.
+                        type: string
+                      zone:
+                        description: The label topology.kubernetes.io/zone of the pod, or else of its node.
+                        type: string
                       role:
                         description: >-
                           voter, which counts towards the quorum, or learner, which copies the log but does not count.
@@ -1529,13 +1585,19 @@ spec:
                       format: int64
                     lostAfter:
                       description: >-
-                        The end of its log. Acknowledged records from this offset on may be lost, and new records get
-                        their offsets.
+                        The end of its topic log. Acknowledged records from this offset on may be lost, and new records
+                        get their offsets.
                       type: integer
                       format: int64
                     message:
                       description: The situation in a sentence.
                       type: string
+                    abandonedClaims:
+                      description: The other servers' claims, which the recovery would delete.
+                      type: array
+                      items:
+                        description: A claim's UID.
+                        type: string
                 lastRecovery:
                   description: What was abandoned when the log last continued without a quorum. This is kept.
                   type: object
@@ -1558,9 +1620,24 @@ spec:
                       type: integer
                       format: int64
                     lostAfter:
-                      description: Records from this offset on that were acknowledged before that time may be lost.
+                      description: Records of the topic log from this offset on may be lost.
                       type: integer
                       format: int64
+                    abandonedClaims:
+                      description: The other servers' claims that are yet to be deleted.
+                      type: array
+                      items:
+                        description: A claim's UID.
+                        type: string
+                    earlierClusterIDs:
+                      description: The clusters that earlier recoveries abandoned.
+                      type: array
+                      items:
+                        description: A cluster's ID.
+                        type: string
+                    message:
+                      description: What may have been lost, in a sentence.
+                      type: string
                 pendingDeletions:
                   description: >-
                     Topics that will be deleted, because their ProgLogTopic had whenDeleted Delete and is gone. To keep one, apply that resource

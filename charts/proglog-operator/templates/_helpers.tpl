@@ -113,6 +113,11 @@ Roles that somebody else made may allow no other than the one that every release
   resources: [tlsroutes]
   verbs: [get, list, create, patch, delete]
 {{- end }}
+{{- if .Values.rbac.certificates }}
+- apiGroups: [cert-manager.io]
+  resources: [certificates]
+  verbs: [get, list, create, patch, delete]
+{{- end }}
 {{- if not .Values.watchNamespaces }}
 # Whether another operator, which a ProgLog names, is still there.
 - apiGroups: [coordination.k8s.io]

@@ -45,6 +45,26 @@ spec:
             summary: {{ `ProgLog {{ $labels.namespace }}/{{ $labels.name }} has {{ $value }} voters that are ready: the next one lost takes the quorum.` | quote }}
             description: {{ `status.members says which server is away.` | quote }}
             runbook_url: {{ print $runbooks "#proglogquorumatrisk" | quote }}
+        - alert: ProgLogNodeLost
+          expr: |
+            proglog_operator_servers_without_node > 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `A server of ProgLog {{ $labels.namespace }}/{{ $labels.name }} has lost its node.` | quote }}
+            description: {{ `The condition Degraded has the names, and the command that moves a server.` | quote }}
+            runbook_url: {{ print $runbooks "#proglognodelost" | quote }}
+        - alert: ProgLogQuorumColocated
+          expr: |
+            proglog_operator_quorum_colocated == 1
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `One node or zone holds a quorum of ProgLog {{ $labels.namespace }}/{{ $labels.name }}, and need not.` | quote }}
+            description: {{ `The condition Degraded has the names, and the command that moves a server.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogquorumcolocated" | quote }}
         - alert: ProgLogArchiveBehind
           expr: |
             (time() - proglog_archive_restorable_timestamp_seconds > 1200 or proglog_archive_has_problem == 1) and proglog_raft_is_leader == 1

@@ -1,0 +1,71 @@
+import KubernetesClient
+
+/// The part of a Kubernetes node that plans depend on.
+struct NodeState: Sendable, Hashable {
+  enum Health: Sendable, Hashable {
+    case ready
+    /// The time is in seconds since 1970.
+    case notReady(since: Int64?)
+    case deleted
+  }
+
+  var name: String
+  var health: Health
+  var isCordoned = false
+  var labels: [String: String] = [:]
+  var taints: [JSONValue] = []
+
+  var zone: String? { labels[Names.zoneLabel] }
+}
+
+extension NodeState {
+  init(_ node: KubernetesObject) {
+    let ready = node.condition("Ready")
+    name = node.name
+    health = ready?["status"] == "True" ? .ready : .notReady(since: ready?.transitionSeconds)
+    isCordoned = node.spec["unschedulable"] == true
+    labels = node.labels
+    taints = node.spec["taints"]?.array ?? []
+  }
+
+  /// Whether the scheduler may put such a pod here. Free resources and other pods are not considered.
+  func accepts(_ pod: ProgLogSpec.PodSettings) -> Bool {
+    guard health == .ready, !isCordoned, pod.nodeSelector.allSatisfy({ labels[$0.key] == $0.value }) else {
+      return false
+    }
+    let tolerations = pod.tolerations?.array ?? []
+    let repelling = taints.filter { $0["effect"] != "PreferNoSchedule" }
+    guard repelling.allSatisfy({ taint in tolerations.contains { Self.tolerates($0, taint) } }) else { return false }
+    let required = pod.affinity?[path: "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution"]
+    return required?["nodeSelectorTerms"]?.array?.contains(where: matches) ?? true
+  }
+
+  private static func tolerates(_ toleration: JSONValue, _ taint: JSONValue) -> Bool {
+    let isMeant = ["key", "effect"].allSatisfy { ["", taint[$0]?.string].contains(toleration[$0]?.string ?? "") }
+    let isSameValue = (toleration["value"]?.string ?? "") == (taint["value"]?.string ?? "")
+    return isMeant && (toleration["operator"] == "Exists" || isSameValue)
+  }
+
+  private func matches(_ term: JSONValue) -> Bool {
+    let byLabel = (term["matchExpressions"]?.array ?? []).map { Self.holds($0, for: labels[$0["key"]?.string ?? ""]) }
+    // The only field that Kubernetes allows is the name.
+    let results = byLabel + (term["matchFields"]?.array ?? []).map { Self.holds($0, for: name) }
+    return !results.isEmpty && !results.contains(false)
+  }
+
+  private static func holds(_ requirement: JSONValue, for value: String?) -> Bool {
+    let values = (requirement["values"]?.array ?? []).compactMap(\.string)
+    let relation = requirement["operator"]?.string
+    switch relation {
+    case "In": return values.contains { $0 == value }
+    case "NotIn": return !values.contains { $0 == value }
+    case "Exists": return value != nil
+    case "DoesNotExist": return value == nil
+    default:
+      guard let number = value.flatMap({ Int64($0) }), let bound = values.first.flatMap({ Int64($0) }) else {
+        return false
+      }
+      return relation == "Gt" ? number > bound : number < bound
+    }
+  }
+}

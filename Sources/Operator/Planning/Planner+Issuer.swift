@@ -1,0 +1,42 @@
+import KubernetesClient
+
+extension Planner {
+  /// An issuer has answered by then, unless a person has to approve the request. In seconds.
+  private static let issuanceTimeout: Int64 = 120
+
+  /// Certificates of `spec.tls.issuerRef` that cannot be created, or that cert-manager has not issued.
+  func issuance(_ contents: Assessment.Contents) -> [Step] {
+    let situation = contents.situation
+    let remedy: String
+    switch situation.observation.certificateSupport {
+    case nil: return []
+    case .absent: remedy = "this cluster does not have: install cert-manager"
+    case .forbidden:
+      remedy = "the operator has no permission for: set rbac.certificates to true in the operator's chart"
+    case .served:
+      return contents.supporting.filter { $0.type == .certificate }.compactMap { issuance(of: $0.reference, situation) }
+    }
+    let because = "spec.tls.issuerRef needs the kind Certificate, which \(remedy)"
+    return [refuse(.issuerUnavailable, progLog(situation), because: because)]
+  }
+
+  private func issuance(of reference: ObjectReference, _ situation: Situation) -> Step? {
+    guard let certificate = situation.observation.objects[reference] else { return nil }
+    let ready = certificate.condition("Ready")
+    let issuing = certificate.condition("Issuing")
+    let isCurrent = (ready?["observedGeneration"]?.integer ?? certificate.generation) == certificate.generation
+    // A renewal that fails or hangs leaves the Certificate ready until it expires.
+    let isReady = ready?["status"] == "True" && isCurrent
+    if isReady, issuing == nil { return nil }
+    let latest = issuing ?? (isCurrent ? ready : .none)
+    let because = "cert-manager has not issued it" + (latest?["message"]?.string.map { " (\($0))" } ?? "")
+    let since = ready == nil ? certificate.creationSeconds : latest?.transitionSeconds
+    let isOverdue = since.map { situation.observation.time - $0 >= Self.issuanceTimeout } ?? false
+    guard issuing?["status"] == "False" || isOverdue else {
+      return isReady ? nil : pending(.certificatePending, reference, because: because)
+    }
+    return refuse(
+      .issuerUnavailable, reference,
+      because: "\(because); check that cert-manager runs, and see 'kubectl describe certificaterequest'")
+  }
+}

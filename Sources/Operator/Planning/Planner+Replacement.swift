@@ -1,0 +1,130 @@
+import KubernetesClient
+import ProgLogClient
+
+/// Replaces a server by one with a new volume, which the scheduler may put on any node.
+///
+/// The server is removed from the cluster, then its claim is deleted, and then its pod. Once the removal is committed, a quorum of the
+/// others has every earlier entry. If the node returns before the claim is deleted, the server is added again with its volume. If it
+/// returns later, the old process has another incarnation than the new member, and is refused.
+extension Planner {
+  func memberReplacements(_ situation: Situation) -> [Step] {
+    let cluster = situation.cluster
+    let due = situation.wanted.compactMap { ordinal -> (rank: Int, step: Step)? in
+      guard let cause = situation.whyReplaced(ordinal), let step = replace(ordinal, because: cause, situation) else {
+        return nil
+      }
+      let name = situation.podName(ordinal)
+      let isVoter = cluster.member(name)?.role == .voter
+      let reasonsToWait = [isVoter, isVoter && situation.pod(ordinal)?.isReady == true, cluster.leaderPod == name]
+      return (reasonsToWait.count { $0 }, step)
+    }
+    return due.sorted { $0.rank < $1.rank }.map(\.step) + misplacedRequests(situation)
+  }
+
+  private func misplacedRequests(_ situation: Situation) -> [Step] {
+    let claims = situation.wanted.compactMap(situation.claim).filter { !$0.isReplacementRequested }
+    let places: [(ResourceType, [KubernetesObject])] = [
+      (.progLog, [situation.observation.resource]), (.pod, situation.wanted.compactMap(situation.pod)),
+      (.persistentVolumeClaim, claims),
+    ]
+    return places.flatMap { type, objects in
+      objects.filter { ($0.replaceRequest ?? "false") != "false" }.map {
+        refuse(
+          .replacementRefused, ObjectReference(type: type, name: $0.name),
+          because: "its annotation \(Names.replaceAnnotation) has no effect. Remove it, and set it to true on the "
+            + "server's claim, such as \(Names.claim(situation.name, 0))")
+      }
+    }
+  }
+
+  private func replace(_ ordinal: Int, because cause: String, _ situation: Situation) -> Step? {
+    guard let claim = situation.claim(ordinal) else { return nil }
+    let cluster = situation.cluster
+    let name = situation.podName(ordinal)
+    let reference = ObjectReference(type: .persistentVolumeClaim, name: claim.name)
+    guard situation.spec.replicas > 1 else {
+      guard claim.isReplacementRequested else { return nil }
+      return refuse(
+        .replacementRefused, reference,
+        because: "it has the only copy of the log: set spec.replicas to 3 first, or remove the annotation "
+          + Names.replaceAnnotation)
+    }
+    let obstacle = situation.obstacle(toReplacing: ordinal)
+    guard situation.hasLeftCluster(ordinal) else {
+      if obstacle == nil, cluster.leaderPod == name {
+        return moveLeadership(situation, because: "it leads, and \(cause)")
+      }
+      var step = administer(.remove(name, at: cluster.leaderPod ?? ""), name, .memberReplaced, because: cause)
+      step.heldBackBy = obstacle
+      return step
+    }
+    guard claim.isBeingDeleted else {
+      return Step(
+        action: .delete(uid: claim.uid), object: reference, reason: .memberReplaced,
+        because: "Pod \(name) has left the cluster, and \(cause)", heldBackBy: obstacle)
+    }
+    // `repairs` restarts a pod that has a kubelet.
+    guard let pod = situation.pod(ordinal), situation.lacksKubelet(pod) else { return nil }
+    return Step(
+      action: .forceDelete(uid: pod.uid), object: situation.reference(pod: ordinal), reason: .memberReplaced,
+      because: "it has left the cluster, and no kubelet can end it", heldBackBy: obstacle)
+  }
+}
+
+extension Situation {
+  func replaceCommand(_ ordinal: Int) -> String {
+    "kubectl -n \(builder.identity.namespace) annotate pvc \(Names.claim(name, ordinal)) \(Names.replaceAnnotation)=true"
+  }
+
+  /// When `spec.replaceAfter` ends for a server, in seconds since 1970.
+  func replacementTime(_ ordinal: Int) -> Int64? {
+    guard let delay = spec.replaceAfter, spec.replicas > 1, !spec.isHibernated, wanted.contains(ordinal),
+      let outage = outage(ordinal)
+    else { return nil }
+    // A cache may still show the lost pod beside the claim of its successor.
+    guard (claim(ordinal)?.creationSeconds ?? .min) <= outage.since else { return nil }
+    return outage.since + delay
+  }
+
+  /// Why a server is to be replaced now, in a clause.
+  func whyReplaced(_ ordinal: Int) -> String? {
+    guard let claim = claim(ordinal) else { return nil }
+    if claim.isReplacementRequested { return "its claim has the annotation \(Names.replaceAnnotation)" }
+    if isAbandoned(ordinal) { return "the recovery gave up its volume" }
+    let isDue = replacementTime(ordinal).map { $0 <= observation.time } ?? false
+    return isDue || claim.isBeingDeleted ? outage(ordinal)?.clause : nil
+  }
+
+  /// The condition that must hold before the log can do without a server's volume.
+  fileprivate func obstacle(toReplacing ordinal: Int) -> String? {
+    guard let clusterID = cluster.leader?.clusterID else { return "the cluster must have a leader" }
+    if let change = cluster.changeInFlight { return change }
+    guard !abandonedClusterIDs.contains(clusterID), cluster.clusterIDs.count == 1 || hasLeftCluster(ordinal) else {
+      return "the servers must belong to the current cluster"
+    }
+    let name = podName(ordinal)
+    if cluster.member(name)?.role == .voter,
+      let other = wanted.map(podName).first(where: { cluster.member($0)?.role != .voter })
+    {
+      return "one at a time: Pod \(other) must be back as a voter first"
+    }
+    let others = cluster.voters.filter { $0.identity.name != name }
+    let unsound = others.filter { !hasSoundCopy($0) }.map(\.identity.name)
+    guard others.count - unsound.count < cluster.quorum else { return nil }
+    return
+      "a quorum of the other voters must be ready, caught up and without damage: see \(unsound.joined(separator: ", "))"
+  }
+
+  private func hasSoundCopy(_ voter: ClusterMember) -> Bool {
+    guard let ordinal = ordinal(of: voter.identity.name) else { return false }
+    return cluster.isCaughtUp(voter) && cluster.reports[voter.identity.name]?.problem == nil
+      && pod(ordinal)?.isReady == true && deletedClaim(ordinal) == nil
+  }
+}
+
+extension KubernetesObject {
+  fileprivate var replaceRequest: String? {
+    metadata[path: "annotations", Names.replaceAnnotation]?.string?.lowercased()
+  }
+  fileprivate var isReplacementRequested: Bool { replaceRequest == "true" }
+}

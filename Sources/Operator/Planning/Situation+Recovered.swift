@@ -1,0 +1,41 @@
+import KubernetesClient
+import ProgLogClient
+
+/// The clusters and volumes that recoveries from a lost quorum have given up.
+extension Situation {
+  private var lastRecovery: JSONValue? { observation.resource.status["lastRecovery"] }
+
+  var abandonedClusterIDs: [String] { observation.resource.abandonedClusterIDs }
+
+  /// The UIDs of the claims that the last recovery gave up. One is dropped for good when it is gone, when its server joins after all, or
+  /// when that server returns with a longer log: then a person decides.
+  var abandonedClaims: [String] {
+    let listed = (lastRecovery?["abandonedClaims"]?.array ?? []).compactMap(\.string)
+    guard isRecoveredCluster else { return listed }
+    let expendable = ordinals.filter { ordinal in
+      guard cluster.member(podName(ordinal)) == nil else { return false }
+      guard let report = report(of: podName(ordinal)) else { return true }
+      return report.clusterID == lastRecovery?["abandonedClusterID"]?.string
+        && Int64(clamping: report.lastIndex) <= (lastRecovery?["lastIndex"]?.integer ?? 0)
+    }
+    return listed.filter(expendable.compactMap { claim($0)?.uid }.contains)
+  }
+
+  private var isRecoveredCluster: Bool {
+    cluster.leader?.clusterID.map { $0 == lastRecovery?["clusterID"]?.string } ?? false
+  }
+
+  /// Whether the last recovery lets the operator delete a server's volume.
+  func isAbandoned(_ ordinal: Int) -> Bool {
+    isRecoveredCluster && abandonedClaims.contains { $0 == claim(ordinal)?.uid }
+  }
+}
+
+extension KubernetesObject {
+  /// The clusters that recoveries of this ProgLog have given up, the oldest first.
+  var abandonedClusterIDs: [String] {
+    let last = status["lastRecovery"]
+    let earlier = (last?["earlierClusterIDs"]?.array ?? []).compactMap(\.string)
+    return earlier + [last?["abandonedClusterID"]?.string].compactMap(\.self)
+  }
+}

@@ -1,0 +1,18 @@
+import KubernetesClient
+
+extension Observer {
+  /// Reads the servers' nodes, and others if the servers may have to spread.
+  func readNodes(_ outline: Situation, in observation: inout Observation) async throws(KubernetesError) {
+    let time = observation.time
+    for ordinal in outline.ordinals {
+      guard let name = outline.nodeName(ordinal) else { continue }
+      let lifetime = outline.pod(ordinal)?.isReady == true ? NodeCache.lifetime : NodeCache.urgentLifetime
+      observation.nodes[name] = try await nodeCache.nodes(.named(name), lifetime: lifetime, at: time, from: api).first
+    }
+    let located = Situation(builder: outline.builder, observation: observation, cluster: outline.cluster)
+    for colocation in located.colocations {
+      let selector = colocation.selectorOfAlternatives(outline.spec.pods)
+      observation.otherNodes += try await nodeCache.nodes(.sample(labelSelector: selector), at: time, from: api)
+    }
+  }
+}
