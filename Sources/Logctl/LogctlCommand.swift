@@ -77,5 +77,9 @@ struct VersionCommand: ParsableCommand {
 /// Where `logctl` begins.
 package func runLogctl() async {
   CrashReport.install(program: "logctl")
-  await LogctlCommand.main()
+  if ProgramName.current == .plugin {
+    await PluginCommand.main()
+  } else {
+    await LogctlCommand.main()
+  }
 }

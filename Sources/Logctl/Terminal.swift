@@ -24,7 +24,7 @@ enum Terminal {
 
   /// One line on standard error. If it cannot be written there is no other place to tell.
   static func complain(_ message: String) {
-    try? self.write(Array("logctl: \(message)\n".utf8), to: STDERR_FILENO)
+    try? self.write(Array("\(ProgramName.current.rawValue): \(message)\n".utf8), to: STDERR_FILENO)
   }
 
   /// One line on standard output.

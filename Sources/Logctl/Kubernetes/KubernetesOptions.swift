@@ -40,7 +40,7 @@ struct KubernetesOptions: ParsableArguments {
   func context() async throws(ContextError) -> ContextFile.Context? {
     guard let reference = self.kube else { return nil }
     let isInside = !self.isRemote
-    return try await self.withClient { client throws(ContextError) in
+    return try await Self.withClient(context: self.kubeContext) { client throws(ContextError) in
       try await PublishedLog.context(reference, user: self.kubeUser, isInside: isInside, client)
     }
   }
@@ -50,18 +50,20 @@ struct KubernetesOptions: ParsableArguments {
   /// - Throws: ``ContextError``.
   @Sendable func readPlan() async throws -> [String] {
     guard let reference = self.kube else { return [] }
-    return try await self.withClient { client throws(ContextError) in
+    return try await Self.withClient(context: self.kubeContext) { client throws(ContextError) in
       try await PublishedLog.log(reference, client).plan
     }
   }
 
-  private func withClient<Value>(
-    _ body: (RESTClient) async throws(ContextError) -> Value
+  /// - Parameter kubeconfig: a path that takes the place of `$KUBECONFIG`.
+  static func withClient<Value>(
+    context: String?, kubeconfig: String? = nil, _ body: (RESTClient) async throws(ContextError) -> Value
   ) async throws(ContextError) -> Value {
     let client: RESTClient
     do throws(KubernetesError) {
-      let configuration = try ClusterConfiguration.detect(
-        context: self.kubeContext, environment: ProcessInfo.processInfo.environment)
+      var environment = ProcessInfo.processInfo.environment
+      if let kubeconfig { environment["KUBECONFIG"] = kubeconfig }
+      let configuration = try ClusterConfiguration.detect(context: context, environment: environment)
       client = try RESTClient(
         configuration, options: Self.clientOptions, logger: Logger(label: "logctl") { _ in Warnings() })
     } catch { throw ContextError(description: "\(error)") }

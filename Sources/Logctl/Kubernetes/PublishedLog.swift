@@ -129,7 +129,7 @@ extension PublishedLog {
     return PublishedLog(log: log)
   }
 
-  private static func get(
+  static func get(
     _ type: ResourceType, _ key: ObjectKey, _ client: RESTClient
   ) async throws(ContextError) -> KubernetesObject? {
     do throws(KubernetesError) { return try await client.get(type, key) } catch {
