@@ -40,7 +40,7 @@ test: ## Test logic, sockets, sampled seeds, the comparison with Kafka and one f
 test-system: ## Run all other tests: clusters, clients, the browser, Kubernetes, planted faults; needs root; takes PARTS and FILTER
 	@hack/test $(or $(PARTS),system)
 
-test-kind: ## Run 'make run', the manual's lines, both 'helm test's and ROUNDS (default 20) new users and sizes on real Docker and Kind
+test-kind: ## Run 'make run', the manual's lines, ROUNDS (default 20) new users and sizes, and failing nodes on real Kind; PARTS=one-node|several-nodes
 	@hack/test-kind
 
 test-install: ## Install the packages of 'make package' on a minimal Debian, and run the quick start there; needs root
