@@ -71,9 +71,7 @@ struct JobCommand {
   private func find(_ name: String) -> String? {
     let folders = (self.inherited["PATH"] ?? "/bin:/usr/bin").split(separator: ":", omittingEmptySubsequences: false)
     let paths = name.contains("/") ? [name] : folders.map { $0.isEmpty ? name : "\($0)/\(name)" }
-    return paths.first { path in
-      var status = stat()
-      return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && access(path, X_OK) == 0
-    }
+    // Only a directory is found with a slash behind its name. Debug builds cannot use `stat` here without importing CoreFoundation.
+    return paths.first { access($0, X_OK) == 0 && access("\($0)/", F_OK) != 0 }
   }
 }
