@@ -18,6 +18,8 @@ struct LeaseTests {
   private static let firstPass = Duration.seconds(60)
   /// After this, a request from the pod of a killed operator is its next process's. It is well within the Lease.
   private static let lastRequestSeconds = 5.0
+  /// A pause can fall between the check of the Lease and the sending of a request, once in each of the operator's workers.
+  private static let requestsInFlight = 4
 
   @Test(
     "when the leading operator is killed or paused, another leads within 20 s, and never both",
@@ -66,11 +68,12 @@ struct LeaseTests {
       // It was the leader when it fell asleep, and must not wake as one.
       try await Cluster.eventually("the paused operator ends") { () -> Void? in kill(process, 0) == 0 ? nil : () }
     }
-    try expectTakeOver(after: start, old: address, new: successor)
+    try expectTakeOver(after: start, old: address, new: successor, fault, idle: log.namespace)
   }
 
   /// By the API server's clock and word: the Lease changed hands in time, and only who held it wrote.
-  private func expectTakeOver(after start: Date, old: String, new: String) throws {
+  /// - Parameter idle: a namespace in which the operator had nothing to do when the fault began.
+  private func expectTakeOver(after start: Date, old: String, new: String, _ fault: Fault, idle: String) throws {
     func writes(since time: Date) throws -> [AuditLog.Request] {
       try AuditLog(since: time).requests.filter { $0.isWrite && $0.responseStatus.map { $0.code < 300 } == true }
     }
@@ -80,7 +83,9 @@ struct LeaseTests {
     #expect(changed.timeIntervalSince(start) < Self.takeOverSeconds)
     let objects = try writes(since: start).filter { !$0.isOfLease }
     let late = objects.filter { $0.source != new && $0.requestReceivedTimestamp > change.requestReceivedTimestamp }
-    #expect(late.isEmpty, "written by the one that does not lead any more: \(late)")
+    let limit = fault == .paused ? Self.requestsInFlight : 0
+    #expect(late.count <= limit, "written by the one that does not lead any more: \(late)")
+    #expect(!late.contains { $0.objectRef?.namespace == idle }, "begun after its Lease had ended: \(late)")
     let early = objects.filter { $0.source != old && $0.requestReceivedTimestamp < change.requestReceivedTimestamp }
     #expect(early.isEmpty, "written before it led: \(early)")
   }
