@@ -7,6 +7,11 @@ import Testing
 @testable import Logctl
 
 @Suite struct QueueCommandTests {
+  /// In a debug build, ArgumentParser ends the process if options with asynchronous completions are parsed by themselves.
+  private struct Command: AsyncParsableCommand {
+    @OptionGroup var options: QueueOptions
+  }
+
   private func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }
 
   @Test func `Options become the settings of a group`() throws {
@@ -19,7 +24,7 @@ import Testing
       ("-c a=b=c", "a", "b=c"),
     ]
     for (line, name, value) in cases {
-      let edits = try QueueOptions.parse(self.words(line)).edits()
+      let edits = try Command.parse(self.words(line)).options.edits()
       #expect(edits == [name: value], "\(line)")
     }
   }
