@@ -14,7 +14,7 @@ import Testing
 
   private func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }
 
-  @Test func `Options become the settings of a group`() throws {
+  @Test func `Options become the settings of a group`() async throws {
     let cases: [(String, String, String?)] = [
       ("--lock 2m", "share.record.lock.duration.ms", "120000"), ("--deliveries 3", "share.delivery.count.limit", "3"),
       ("--backoff 0", "proglog.retry.backoff.ms", "0"), ("--max-backoff 250ms", "proglog.retry.backoff.max.ms", "250"),
@@ -24,7 +24,7 @@ import Testing
       ("-c a=b=c", "a", "b=c"),
     ]
     for (line, name, value) in cases {
-      let edits = try Command.parse(self.words(line)).options.edits()
+      let edits = try await Command.asyncParse(self.words(line)).options.edits()
       #expect(edits == [name: value], "\(line)")
     }
   }
