@@ -2,7 +2,7 @@ import Basics
 import Certificates
 import Glibc
 import Logging
-import NIOCore
+package import NIOCore
 import NIOPosix
 import Raft
 import ReplicaInterface
@@ -177,7 +177,7 @@ extension PeerHub {
   private static let keepaliveIdle = 15
   private static let keepaliveInterval = 2
 
-  static func setSocketOptions(of channel: any Channel, _ userTimeout: Duration) throws {
+  package static func setSocketOptions(of channel: any Channel, _ userTimeout: Duration) throws {
     guard let options = channel.syncOptions else { return }
     // Milliseconds. Behind a partition, what is sent again waits longer and longer, up to minutes; a new connection
     // does not.

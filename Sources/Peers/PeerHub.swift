@@ -84,7 +84,10 @@ package final class PeerHub: PeerTransport {
     let lane = PeerLane(for: message)
     let remote = remotes[peer]
     guard let connection = remote?.route(lane), connection.send(message) else { return drop(lane, remote, peer) }
-    if lane == .data { _ = remote?.losses.step(.sent) }
+    if lane == .data, let remote {
+      _ = remote.losses.step(.sent)
+      watchBacklog(of: remote, peer)
+    }
     guard !connection.isUnflushed else { return }
     connection.isUnflushed = true
     unflushed.append(connection)

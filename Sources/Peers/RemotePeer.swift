@@ -10,6 +10,8 @@ final class RemotePeer {
   private(set) var accepted: [PeerLane: PeerConnection] = [:]
   /// Tracks losses of the messages sent on the data lane.
   var losses = LossEpisode()
+  /// Whether the socket of the data lane is about to be asked for its backlog.
+  var isBacklogWatched = false
   /// Ends the time that is left to one who is no member any more.
   var retirement: Scheduled<Void>?
   /// That it cannot be reached, and that it refuses, is said once in a while.

@@ -12,6 +12,8 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var batchLimits: ProducerBatch.Limits { get }
   /// nil while this node does not lead.
   var termAsLeader: Term? { get }
+  /// Whether this node leads, and is not handing leadership over. From any thread.
+  var takesWrites: Bool { get }
   /// Why this node accepts no writes; nil: it does.
   var refusalToProduce: ProduceError? { get }
   var leaderStatus: LeaderStatus { get }
@@ -134,4 +136,8 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   /// Completes when everything that was acknowledged anywhere before this call can be read here. What can be read never changes,
   /// so only an answer that says that something is missing needs this (ReadIndex, thesis §6.4).
   func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void)
+
+  /// Completes when everything that this node knows to be committed can be read here, without asking another member. A leader
+  /// acknowledges a write before its own disk has it if a quorum of followers is faster.
+  func awaitCommitted(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void)
 }

@@ -1,4 +1,5 @@
 package import Certificates
+import Glibc
 package import NIOCore
 import NIOTLS
 
@@ -41,12 +42,18 @@ package final class RelayedChannel: Channel, @unchecked Sendable {  // Only `eve
 
   /// Call it on the socket's loop, with TLS in the pipeline. What arrives before the new channel has handlers is lost.
   ///
-  /// - Parameter identify: is called on the socket's loop.
-  package init(_ socket: any Channel, to loop: any EventLoop, identify: (() -> CertificateIdentity?)?) throws {
+  /// - Parameters:
+  ///   - client: the address at the far end of a tunnel, which replaces the socket's.
+  ///   - identify: is called on the socket's loop.
+  package init(
+    _ socket: any Channel, to loop: any EventLoop, from client: SocketAddress? = nil,
+    identify: (() -> CertificateIdentity?)?
+  ) throws {
     socketEnd = SocketEnd(identify: identify)
     try socket.pipeline.syncOperations.addHandler(socketEnd)
     (self.socket, eventLoop) = (socket, loop)
-    (localAddress, remoteAddress) = (socket.localAddress, socket.remoteAddress)
+    localAddress = socket.localAddress
+    remoteAddress = client ?? socket.remoteAddress
     closed = loop.makePromise()
     storedPipeline = ChannelPipeline(channel: self)
     socketEnd.channel = self
@@ -98,6 +105,18 @@ package final class RelayedChannel: Channel, @unchecked Sendable {  // Only `eve
 }
 
 extension Channel {
+  /// Returns the bytes that the kernel has taken and the other side has not acknowledged (`SIOCOUTQ` in tcp(7)).
+  package func unacknowledgedBytes() -> EventLoopFuture<Int> {
+    let socket: any Channel = (self as? RelayedChannel)?.socket ?? self
+    return socket.eventLoop.submit {
+      var bytes: Int32 = 0
+      _ = try socket.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+        ioctl($0, UInt(TIOCOUTQ), &bytes)
+      }
+      return Int(bytes)
+    }.hop(to: eventLoop)
+  }
+
   /// Closes the socket in a later turn, and drops what waits for it. From any thread.
   ///
   /// With `close`, TLS would keep all that for seconds while it tries to say goodbye to a client that does not read.
@@ -125,7 +144,11 @@ extension RelayedChannel {
     }
 
     func getOption<Option: ChannelOption>(_ option: Option) throws -> Option.Value {
-      throw ChannelError.operationUnsupported
+      // The TLS inside a tunnel asks whether the client may close one direction.
+      guard channel.socket.eventLoop.inEventLoop, let options = channel.socket.syncOptions else {
+        throw ChannelError.operationUnsupported
+      }
+      return try options.getOption(option)
     }
   }
 

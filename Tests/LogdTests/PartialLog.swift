@@ -29,6 +29,7 @@ extension PartialLog {
   var environment: any NodeEnvironment { SystemEnvironment(eventLoop: eventLoop, readers: .singleton) }
   var batchLimits: ProducerBatch.Limits { .init(maximumRecordBytes: 1, maximumBatchBytes: 1) }
   var termAsLeader: Term? { nil }
+  var takesWrites: Bool { false }
   var refusalToProduce: ProduceError? { .shuttingDown }
   var leaderStatus: LeaderStatus { LeaderStatus(term: Term(0), knowsMembers: false) }
   var dataDirectory: String { "" }
@@ -117,6 +118,8 @@ extension PartialLog {
   }
 
   func cancel(_ waiter: ReadWaiter, in partition: PartitionNumber) {}
+
+  func awaitCommitted(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) { completion(.success(())) }
 
   func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) { completion(.failure(.shuttingDown)) }
 }

@@ -164,6 +164,11 @@ extension RaftCore {
     replicate(to: position)
   }
 
+  mutating func postponeRetry(of peer: Peer) {
+    guard let position = leadership?.position(of: peer) else { return }
+    leadership?.followers[position].postponeRetry(at: now.instant, settings)
+  }
+
   /// With each heartbeat.
   mutating func retryLost(_ position: Int) {
     leadership?.followers[position].forgetSetbacksIfSilent(at: now.instant, settings)

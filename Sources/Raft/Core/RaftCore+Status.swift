@@ -47,6 +47,9 @@ extension RaftCore {
   /// Up to here the log is on this disk.
   package var flushedIndex: LogIndex { durability.flushed.index }
 
+  /// Whether this node leads, and is not handing leadership over.
+  package var takesProposals: Bool { role == .leader && transfer == nil }
+
   package var status: Status {
     Status(
       role: RoleSummary(role: role, term: term, leader: leader), lastIndex: log.lastIndex,

@@ -136,6 +136,7 @@ package struct RaftCore: Sendable {
     case .timer: break
     case .received(let message, let sender): receive(message, from: sender)
     case .disconnected(let peer): connectionLost(to: peer)
+    case .transmitting(let peer): postponeRetry(of: peer)
     case .propose(let batches, let request):
       // Stamping would copy the batches while the event holds them too.
       event = .timer

@@ -21,6 +21,8 @@ package enum Event: Sendable {
   case received(Message, from: Peer)
   /// Messages sent to the peer may not have arrived.
   case disconnected(Peer)
+  /// Entries for the peer are still crossing a slow link, so its silence does not mean that they are lost.
+  case transmitting(Peer)
 
   /// Append these batches, not yet stamped, one after the other.
   case propose([RecordBatch], RequestID)

@@ -33,6 +33,8 @@ package struct Settings: Hashable, Sendable {
   /// After so long without an acknowledgement, what is on its way to a follower is taken for lost. Connections that break
   /// are told at once; this is for what is lost without it.
   var retransmissionTimeout: Duration { electionTimeout * 2 }
+  /// A probe is answered without waiting for the disk, so it is repeated sooner.
+  var probeTimeout: Duration { heartbeatInterval * 2 }
 
   /// How much longer than another voter a leader may take to flush an entry. A healthy disk may need hundreds of milliseconds now and
   /// then, however short the election timeout is.

@@ -73,7 +73,7 @@ struct Progress: Sendable {
       unflushedSince = unflushedSince ?? now
     }
     switch mode {
-    case .probe: mode = .probe(retryAt: now + settings.heartbeatInterval * 2)
+    case .probe: mode = .probe(retryAt: now + settings.probeTimeout)
     case .snapshot: preconditionFailure("entries sent to \(peer), which gets a snapshot")
     case .replicate:
       guard let last = request.batches.last else { return }
@@ -174,6 +174,16 @@ struct Progress: Sendable {
   mutating func sentSnapshot(at now: Instant, _ settings: Settings) {
     mode = .snapshot(retryAt: now + settings.retransmissionTimeout)
     isOwed = true
+  }
+
+  /// Starts the timeout anew. A second copy would only queue behind the first, and make a full link fuller.
+  mutating func postponeRetry(at now: Instant, _ settings: Settings) {
+    switch mode {
+    case .probe(.some): mode = .probe(retryAt: now + settings.probeTimeout)
+    case .snapshot(.some): mode = .snapshot(retryAt: now + settings.retransmissionTimeout)
+    case .replicate where lossAt != nil: lossAt = now + settings.retransmissionTimeout
+    case .probe, .snapshot, .replicate: break
+    }
   }
 
   /// Treats the unanswered messages as lost.

@@ -30,6 +30,8 @@ package protocol PeerEvents: AnyObject {
   func received(_ message: Message, from peer: Peer)
   /// Messages sent to the peer may not have arrived.
   func disconnected(_ peer: Peer)
+  /// Entries for the peer still wait in the socket. This repeats for as long as they do.
+  func transmitting(to peer: Peer)
 }
 
 /// How this node introduces itself.

@@ -216,16 +216,25 @@ final class Readers {
     switch result {
     case .success(let index) where index <= views.end.lastIndex: deliveries.add { completion(.success(())) }
     case .success(let index):
-      // Waiting is known to come to nothing.
-      if let stall { return deliveries.add { completion(.failure(stall)) } }
-      if let missing { return deliveries.add { completion(.failure(.behind(missing: missing, why: cause))) } }
-      // Later answers are seldom for lower indexes.
-      let position = confirmed.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
-      confirmed.insert(ConfirmedRead(index: index, since: environment.now, completion: completion), at: position)
+      if let failure = wait(forEntry: index, cause: cause, completion) {
+        deliveries.add { completion(.failure(failure)) }
+      }
     case .failure(.notLeader): deliveries.add { completion(.failure(.noLeader)) }
     case .failure(.diskStalled): deliveries.add { [stall] in completion(.failure(stall ?? .noLeader)) }
     case .failure(.overloaded): deliveries.add { completion(.failure(.overloaded)) }
     }
+  }
+
+  /// Keeps `completion` until an entry that is committed can be read here.
+  ///
+  /// - Returns: why waiting is known to come to nothing. `completion` is then not kept.
+  func wait(forEntry index: LogIndex, cause: String?, _ completion: @escaping EndCompletion) -> EndUnconfirmed? {
+    if let stall { return stall }
+    if let missing { return .behind(missing: missing, why: cause) }
+    // Later answers are seldom for lower indexes.
+    let position = confirmed.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
+    confirmed.insert(ConfirmedRead(index: index, since: environment.now, completion: completion), at: position)
+    return nil
   }
 
   /// Fails every read that waits for entries of the leader.

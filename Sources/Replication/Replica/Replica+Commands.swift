@@ -49,7 +49,7 @@ extension Replica {
   /// - Parameter completion: gets nil when all that is committed can be read here, or else the error for a write that is done
   ///   though this node cannot confirm it.
   func whenCommittedIsReadable(_ completion: @escaping (ProduceError?) -> Void) {
-    confirmEnd { result in
+    awaitCommitted { result in
       switch result {
       case .success: completion(nil)
       case .failure(.noLeader), .failure(.behind): completion(.leadershipLost)

@@ -7,6 +7,7 @@ import PlantedFaults
 import Raft
 package import ReplicaInterface
 package import ReplicatedState
+import Synchronization
 
 /// Reading what is committed.
 extension Replica: ReplicatedLog {
@@ -17,6 +18,8 @@ extension Replica: ReplicatedLog {
   private static let rebuildReadBytes = 1 << 20
 
   package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
+
+  package var takesWrites: Bool { isTakingWrites.load(ordering: .relaxed) }
 
   package var topics: TopicTable? { state.views.committed.topics }
   package var groups: GroupTable? { state.views.committed.groups }
@@ -246,6 +249,15 @@ extension Replica: ReplicatedLog {
     state.readers.willAsk(request, completion)
     step(.read(request))
   }
+
+  package func awaitCommitted(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) {
+    let committed = state.ask { $0.commitIndex }
+    guard committed > appliedIndex else { return completion(.success(())) }
+    guard !state.shutdown.isClosed else { return completion(.failure(.shuttingDown)) }
+    if let failure = state.readers.wait(forEntry: committed, cause: state.disk.cause, completion) {
+      completion(.failure(failure))
+    }
+  }
 }
 
 /// Tracks which entries become readable.
@@ -254,6 +266,7 @@ extension Replica {
   func advanceViews() {
     let state = state
     let (committed, flushed) = state.ask { ($0.commitIndex, $0.flushedIndex) }
+    isTakingWrites.store(state.ask { $0.takesProposals }, ordering: .relaxed)
     apply(state.views.advance(committed: committed, flushed: flushed))
     let visibleChange = state.views.applyReadable()
     if !state.views.committed.changedTables.isEmpty { publishChangedTables() }

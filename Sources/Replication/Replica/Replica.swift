@@ -6,6 +6,7 @@ package import NIOCore
 package import Raft
 package import ReplicaInterface
 import ReplicatedState
+import Synchronization
 package import Telemetry
 
 /// The log of one node, as its APIs and its cluster see it: the shell around a ``RaftCore``. It admits or refuses calls; what
@@ -57,6 +58,8 @@ package final class Replica: Sendable {
   let configuration: Configuration
   let lastIndexAtStart: LogIndex
   let logger: Logger
+  /// A copy of the core's answer after each step, for other threads.
+  let isTakingWrites = Atomic(false)
   let metrics: ReplicaMetrics
   let health: ClusterHealth
   let storage = StorageQueue()
@@ -200,6 +203,10 @@ extension Replica: PeerEvents {
   private func canInstall(_ snapshot: Snapshot) -> Bool {
     DerivedState(decodingForReplica: snapshot.state).map { $0.clusterVersion <= configuration.supportedVersion }
       ?? false
+  }
+
+  package func transmitting(to peer: Peer) {
+    if !state.shutdown.isClosed { step(.transmitting(peer)) }
   }
 
   package func disconnected(_ peer: Peer) {

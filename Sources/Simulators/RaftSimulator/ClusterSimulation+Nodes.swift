@@ -226,6 +226,7 @@ extension Event {
     switch self {
     case .timer: "timer"
     case .received(let message, let sender): "←\(sender) \(message)"
+    case .transmitting(let peer): "transmitting to \(peer)"
     case .disconnected(let peer): "connection to \(peer) lost"
     case .propose(let batches, let request): "propose \(batches.count) batches, request \(request.number)"
     case .change(let change, let request): "change \(change), request \(request.number)"

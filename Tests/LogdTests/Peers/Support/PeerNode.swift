@@ -112,6 +112,8 @@ final class PeerInbox: PeerEvents, Sendable {
     onMessage?(message, peer)
   }
 
+  func transmitting(to peer: Peer) {}
+
   func disconnected(_ peer: Peer) { state.withLock { $0.lost.append(peer) } }
 
   func messages(from peer: Peer) -> [Message] {
