@@ -84,7 +84,7 @@ let jwtKit = Target.Dependency.product(name: "JWTKit", package: "jwt-kit")
 /// The layers of `logd`, which are tested and fuzzed together.
 let serverTargets: [Target.Dependency] = [
   "ConfigFiles", "ReplicaInterface", "Replication", "Broker", "Transport", "Peers", "KafkaServer", "GRPCServices",
-  "HTTPAPI", "BearerTokens", "Logd",
+  "HTTPAPI", "BearerTokens", "Forwarding", "Logd",
 ]
 
 /// The modules that the harnesses of each folder of Fuzzing/ decode with.
@@ -348,6 +348,13 @@ let allTargets: [Target] =
         "Basics", "Certificates", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Transport",
         nioCore, nioPosix, logging, metrics,
       ], swiftSettings: swiftSettings),
+    // Passes calls and connections from any member on to the leader; no sockets of its own.
+    .target(
+      name: "Forwarding",
+      dependencies: [
+        "Authorization", "Basics", "Broker", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "Transport",
+        nioCore, logging, metrics,
+      ], swiftSettings: swiftSettings),
     // Copies topics from a Kafka cluster with their offsets; no sockets of its own.
     .target(
       name: "Mirror",
@@ -363,7 +370,7 @@ let allTargets: [Target] =
     .target(
       name: "KafkaServer",
       dependencies: [
-        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles",
+        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles", "Forwarding",
         "GroupProtocols", "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "RecordCompression",
         "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto, algorithms,
         collections, logging, metrics, tracing, serviceLifecycle, yams,
@@ -371,14 +378,15 @@ let allTargets: [Target] =
     .target(
       name: "GRPCServices",
       dependencies: [
-        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "GroupProtocols",
-        "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "ReplicaInterface",
-        "ReplicatedState", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics, tracing,
+        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "Forwarding",
+        "GroupProtocols", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
+        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
+        tracing,
       ], swiftSettings: swiftSettings),
     .target(
       name: "HTTPAPI",
       dependencies: [
-        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression",
+        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "Forwarding",
         "GroupProtocols", "LogFormat", "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore,
         logging, tracing, serviceLifecycle, hummingbird,
       ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
@@ -392,10 +400,10 @@ let allTargets: [Target] =
       name: "Logd",
       dependencies: [
         "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CMalloc", "Certificates", "CommitLog",
-        "ConfigFiles", "GRPCServices", "Gossip", "HTTPAPI", "KafkaServer", "LogFormat", "Peers", "ProgLogAPI",
-        "ProgLogClient", "RPCServer", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "S3", "Telemetry",
-        "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf, argumentParser, logging, metrics, tracing,
-        serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient, nioHTTP1, nioSSL,
+        "ConfigFiles", "Forwarding", "GRPCServices", "Gossip", "HTTPAPI", "KafkaServer", "LogFormat", "Peers",
+        "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "S3",
+        "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf, argumentParser, logging, metrics,
+        tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient, nioHTTP1, nioSSL,
       ], swiftSettings: swiftSettings),
     // The page of `logctl console`, and the answers to its calls.
     .target(
@@ -473,9 +481,10 @@ let allTargets: [Target] =
     .target(
       name: "NodeSimulation",
       dependencies: [
-        "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "GroupProtocols", "KafkaProtocol",
-        "KafkaServer", "LogFormat", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator", "ReplicaInterface",
-        "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", "Transport", nioCore, collections, logging,
+        "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "Forwarding", "GroupProtocols",
+        "KafkaProtocol", "KafkaServer", "LogFormat", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
+        "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", "Transport", nioCore,
+        collections, logging,
       ], path: "Sources/Simulators/NodeSimulation", swiftSettings: swiftSettings),
     .executableTarget(
       name: "Simulate",
@@ -545,8 +554,8 @@ let allTargets: [Target] =
     .testTarget(
       name: "NodeSimulationTests",
       dependencies: [
-        "Broker", "CommitLog", "LogFormat", "NodeSimulation", "PlantedFaults", "Raft", "ReplicaInterface",
-        "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore,
+        "Broker", "CommitLog", "KafkaProtocol", "LogFormat", "NodeSimulation", "PlantedFaults", "Raft",
+        "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore,
       ],
       swiftSettings: swiftSettings),
     .testTarget(

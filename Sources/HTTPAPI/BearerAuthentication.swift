@@ -15,7 +15,10 @@ package struct BearerAuthentication: RouterMiddleware {
     next: @concurrent (Request, APIRequestContext) async throws -> Response
   ) async throws -> Response {
     var context = context
-    let (address, eventLoop) = (context.channel.remoteAddress, context.channel.eventLoop)
+    // The member that has forwarded a request has verified its token.
+    guard let channel = context.channel else { return try await next(request, context) }
+    let address = channel.remoteAddress
+    let eventLoop = channel.eventLoop
     if let token = request.headers[.authorization].flatMap(TokenVerifier.token(inHeader:)) {
       switch try await tokens.verify(token, from: address, on: eventLoop).get() {
       case .success(let login): context.login = (login.identity, eventLoop.now + login.lifetime)

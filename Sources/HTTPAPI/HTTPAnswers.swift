@@ -1,11 +1,10 @@
 import Authorization
 package import Broker
-import Certificates
 import CommitLog
 import Compression
 import FoundationEssentials
 import HTTPTypes
-package import Hummingbird
+import Hummingbird
 import LogFormat
 import NIOCore
 package import ReplicaInterface
@@ -29,7 +28,7 @@ package struct HTTPAnswers: Sendable {
 
   /// Base64 makes four bytes of three, and JSON up to six of one byte of text; the rest is for the JSON around it. A batch of many
   /// small records runs into this limit before it runs into its own.
-  private func maximumBodyBytes(_ values: HTTPValues) -> Int {
+  func maximumBodyBytes(_ values: HTTPValues) -> Int {
     let bytes = max(batchLimits.maximumRecordBytes, batchLimits.maximumBatchBytes)
     return (values == .text ? 6 * bytes : (bytes + 2) / 3 * 4) + 4096
   }
@@ -37,24 +36,29 @@ package struct HTTPAnswers: Sendable {
   /// - Parameter values: how the body has them; nil: as the server is set.
   func body(_ request: Request, _ context: APIRequestContext, values: HTTPValues? = nil) async throws -> ByteBuffer {
     let maximumBodyBytes = maximumBodyBytes(values ?? self.values)
-    if let length = request.headers[.contentLength].flatMap({ Int($0) }), length > maximumBodyBytes {
-      throw BodyTooLarge(maximum: maximumBodyBytes)
-    }
-    context.channel.triggerUserOutboundEvent(ContinueHandler.BodyIsWanted(), promise: nil)
+    let body = try await rawBody(request, context, maximumBytes: maximumBodyBytes)
     do {
-      let body = try await request.body.collect(upTo: maximumBodyBytes)
       // Whatever the headers say, which are as often wrong: no JSON begins like that.
       let isCompressed = body.readableBytesView.starts(with: Self.gzipMagic)
       guard isCompressed else { return body }
       let expanded = try Gzip.decompress(body, maximumBytes: maximumBodyBytes)
-      context.channel.triggerUserOutboundEvent(HeldBytesHandler.Event.expanded(expanded.readableBytes), promise: nil)
+      context.channel?.triggerUserOutboundEvent(HeldBytesHandler.Event.expanded(expanded.readableBytes), promise: nil)
       return expanded
-    } catch is NIOTooManyBytesError {
-      throw BodyTooLarge(maximum: maximumBodyBytes)
     } catch GzipError.tooLarge {
       throw BodyTooLarge(maximum: maximumBodyBytes)
-    } catch let error as GzipError {
+    } catch {
       throw RecordMessages.BadBody(description: "the body is \(error)")
+    }
+  }
+
+  /// Returns the body as it was sent.
+  func rawBody(_ request: Request, _ context: APIRequestContext, maximumBytes: Int) async throws -> ByteBuffer {
+    if let length = request.headers[.contentLength].flatMap({ Int($0) }), length > maximumBytes {
+      throw BodyTooLarge(maximum: maximumBytes)
+    }
+    context.channel?.triggerUserOutboundEvent(ContinueHandler.BodyIsWanted(), promise: nil)
+    do { return try await request.body.collect(upTo: maximumBytes) } catch is NIOTooManyBytesError {
+      throw BodyTooLarge(maximum: maximumBytes)
     }
   }
 
@@ -77,11 +81,7 @@ package struct HTTPAnswers: Sendable {
     _ kind: RequestKind, on topic: String = TopicName.log.rawValue, _ request: Request, _ context: APIRequestContext,
     isStream: Bool = false, _ handler: (Caller) async throws -> Response
   ) async -> Response {
-    var caller = Caller(
-      identity: await identity(context), address: context.channel.remoteAddress, authority: request.head.authority)
-    caller.loginEnd = context.login?.end
-    context.channel.triggerUserOutboundEvent(
-      HeldBytesHandler.Event.caller(user: caller.user, gate.memory), promise: nil)
+    let caller = await caller(of: request, context)
     do {
       try gate.admit(kind, on: topic, from: caller)
       if !isStream, let refusal = await context.lease?.activate(user: caller.user) { throw refusal }
@@ -89,6 +89,19 @@ package struct HTTPAnswers: Sendable {
     } catch {
       let refusal = refusal(error, to: caller)
       return failure(refusal.status, refusal.text, leader: refusal.leader)
+    }
+  }
+
+  /// Finds the caller, against whose share the connection's memory counts from now on.
+  func caller(of request: Request, _ context: APIRequestContext) async -> Caller {
+    switch context.origin {
+    case .member(let caller, _): return caller
+    case .client(let channel):
+      var caller = Caller(
+        identity: await identity(context), address: channel.remoteAddress, authority: request.head.authority)
+      caller.loginEnd = context.login?.end
+      channel.triggerUserOutboundEvent(HeldBytesHandler.Event.caller(user: caller.user, gate.memory), promise: nil)
+      return caller
     }
   }
 
@@ -197,36 +210,5 @@ package struct HTTPAnswers: Sendable {
 
   func response(_ status: HTTPResponse.Status, json: ByteBuffer) -> Response {
     Response(status: status, headers: [.contentType: "application/json"], body: ResponseBody(byteBuffer: json))
-  }
-}
-
-/// A request to the HTTP API, with the connection that it came over.
-package struct APIRequestContext: RequestContext {
-  package var coreContext: CoreRequestContextStorage
-  let channel: any Channel
-  /// The user of the request's token.
-  var login: (identity: Identity, end: NIODeadline)?
-
-  package init(source: ApplicationRequestContextSource) {
-    coreContext = CoreRequestContextStorage(source: source)
-    channel = source.channel
-  }
-
-  /// nil: the connection has closed.
-  var lease: ConnectionLease? {
-    get async {
-      try? await channel.eventLoop.submit { [channel] in
-        try channel.pipeline.syncOperations.handler(type: LeaseHandler.self).lease
-      }.get()
-    }
-  }
-
-  var certificate: CertificateIdentity? {
-    get async {
-      // The connection is there as long as its request; without its handler there is nobody to be known.
-      try? await channel.eventLoop.submit { [channel] in
-        try channel.pipeline.syncOperations.handler(type: PeerAdmissionHandler.self).identity
-      }.get()
-    }
   }
 }

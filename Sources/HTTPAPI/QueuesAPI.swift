@@ -107,7 +107,7 @@ package struct QueuesAPI: Sendable {
       poll.start()
       return (NIOLoopBound(poll, eventLoop: loop), promise.futureResult)
     }.get()
-    call.context.channel.whenClientLeaves { loop.execute { poll.value.cancel() } }
+    call.context.whenCallerLeaves { loop.execute { poll.value.cancel() } }
     let received = try await withTaskCancellationOrGracefulShutdownHandler {
       try await answer.get()
     } onCancelOrGracefulShutdown: {

@@ -68,7 +68,8 @@ package struct RecordsAPI {
       }
     let isSingle = wanted.shape == .record
     return try await broker.records(
-      of: partition, in: Self.topic, from: wanted.offset, limits, wait: wanted.wait, for: caller, on: context.channel
+      of: partition, in: Self.topic, from: wanted.offset, limits, wait: wanted.wait, for: caller,
+      on: context.readerChannel()
     ) { [answers, isPlain = wanted.isPlain] read in
       let records = read.records.map { RecordMessages.Record($0.record, at: $0.offset, answers.values) }
       var response = RecordMessages.ConsumeResponse()

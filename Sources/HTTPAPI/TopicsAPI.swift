@@ -151,7 +151,7 @@ package struct TopicsAPI: Sendable {
     return try await broker.records(
       of: broker.catalog.partition(try found.number(at: Int(index))), in: topic, from: wanted.offset,
       ConsumeLimits(records: wanted.maximumRecords, bytes: wanted.maximumBytes), wait: wanted.wait, for: caller,
-      on: call.context.channel, encode: encode)
+      on: call.context.readerChannel(), encode: encode)
   }
 
   private func stream(_ call: Call) async throws -> Response {
@@ -162,8 +162,9 @@ package struct TopicsAPI: Sendable {
     do {
       let team = broker.gate.team(of: call.topic)
       if let refusal = await call.context.lease?.activateStream(user: call.caller.user, team: team) { throw refusal }
-      return try await EventStream(of: call.topic, wanted, for: call.caller, on: call.context.channel, broker).response(
-        refusal: refusal)
+      return try await EventStream(of: call.topic, wanted, for: call.caller, on: call.context.readerChannel(), broker)
+        .response(
+          refusal: refusal)
     } catch {
       guard lastEventID != nil, let response = EventStream.response(postponedBy: refusal(error)) else { throw error }
       return response
@@ -172,7 +173,7 @@ package struct TopicsAPI: Sendable {
 }
 
 extension HTTPField.Name {
-  fileprivate static let lastEventID = Self("Last-Event-ID")!
+  static let lastEventID = Self("Last-Event-ID")!
 }
 
 extension TopicJSON.Topics.Topic {

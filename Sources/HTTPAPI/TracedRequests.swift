@@ -51,6 +51,6 @@ extension RecordedSpan {
 }
 
 extension HTTPField.Name {
-  fileprivate static let traceParent = Self(TraceContext.parentKey)!
-  fileprivate static let traceState = Self(TraceContext.stateKey)!
+  static let traceParent = Self(TraceContext.parentKey)!
+  static let traceState = Self(TraceContext.stateKey)!
 }

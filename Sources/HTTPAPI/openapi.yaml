@@ -4,7 +4,7 @@ info:
   version: "1"
   summary: Append, read and stream the records of a replicated log.
   description: |
-    Any member of a cluster serves reads, and only the leader appends. A server with TLS requires a client certificate or,
+    Any member of a cluster serves reads, and forwards writes to the leader. A server with TLS requires a client certificate or,
     if it accepts them, a bearer token, and checks its owner's rights.
 
     Whatever the headers say, a body is read as JSON, or as JSON in gzip. `HEAD` works like `GET`, without the body.
@@ -16,7 +16,7 @@ security:
   - {}
 tags:
   - {name: topics, description: "Any topic, with keys, headers and partitions."}
-  - {name: queues, description: "Topics as queues of jobs. Only the leader serves them."}
+  - {name: queues, description: "Topics as queues of jobs."}
   - {name: log, description: "The topic `log`, as proglog serves it."}
   - {name: description, description: This file.}
 
@@ -611,7 +611,7 @@ components:
       description: The certificate names nobody, or is revoked; or the token is missing or refused.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Denied:
-      description: No access rule allows the request.
+      description: No access rule allows the request, or it comes from a web page that may not make changes.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NotFound:
       description: There is no such topic, partition, offset or queue.
@@ -620,7 +620,7 @@ components:
       description: The body, a record or the batch is too large.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NotLeader:
-      description: This member is not the leader. `leader` names it, if it is known.
+      description: The request has not reached a leader, and can be repeated. `leader` names one, if it is known.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     OverQuota:
       description: The user or the topic is over its quota, or the caller has its share of connections, or a limit of queues is reached.

@@ -36,6 +36,12 @@ package enum PlantedNodeFault: String, CaseIterable, Sendable {
   case tailTrustedAfterPowerLoss
   /// A node serves a compacted topic without asking the leader whether it has missed a compaction.
   case compactedReadsUnconfirmed
+  /// A member sends a call again after it has lost the connection over which it had forwarded it.
+  case forwardedCallRepeated
+  /// A forwarded call waits for its answer although its leader has a successor.
+  case forwardedCallOutlivesTerm
+  /// The leader serves a forwarded call with the rights of the member that has sent it.
+  case forwardedWithMembersRights
 
   #if PLANTED_BUGS
   @TaskLocal package static var planted: PlantedNodeFault?

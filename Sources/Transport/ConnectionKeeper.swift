@@ -177,6 +177,11 @@ package struct ConnectionLease: Sendable {
     keeper.activate(id, on: .streams, for: .init(user: user, address: address, port: .streams, team: team))
   }
 
+  /// As ``activate(user:)``, for a further socket that the node holds on behalf of another connection's caller.
+  package func activate(beside other: ConnectionLease) -> ConnectionTable.Refusal? {
+    keeper.activate(id, on: port, for: other.owner)
+  }
+
   /// Lets the connection be displaced again, because it has no request.
   package func rest() { keeper.rest(id) }
 

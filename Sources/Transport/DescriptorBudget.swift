@@ -26,7 +26,8 @@ package struct DescriptorBudget: Equatable, Sendable {
   package let limit: Int
   /// Connections that other members have made to this node. It makes half as many itself.
   package let peerConnections: Int
-  /// Kafka's requests that are on their way to the leader. Each large one has a connection of its own.
+  /// Kafka's requests that are on their way to the leader. Each large one has a connection of its own, as has each
+  /// tunnel that is being dialed.
   package let forwardedCalls: Int
   /// Gossip's TCP connections that others have made.
   package let gossipStreams: Int

@@ -37,7 +37,8 @@ struct NodeSimulationTests {
       "a record is found by its timestamp", "fault: stalled disk", "clients go on during a lasting fault",
       "a greedy client is answered", "a producer is throttled", "a mirror is promoted",
       "a fetch session leaves out a partition", "hold committed", "hold carried into the log", "cluster version: 2",
-      "a request waits for an overloaded event loop",
+      "a request waits for an overloaded event loop", "a forwarded call is answered",
+      "a forwarded call has an unknown outcome", "a call that has waited is served where it arrived",
     ]
     try await SoundRun.meet(situations, in: "node", from: RunPlan(seed: 0))
   }

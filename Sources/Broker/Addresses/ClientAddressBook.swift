@@ -21,7 +21,11 @@ package struct ClientAddressBook: Sendable, Hashable {
     self.internalHosts = Set(hosts.filter { !$0.hasPrefix(".") })
     internalSuffixes = hosts.filter { $0.hasPrefix(".") }
     self.members = members.mapValues(\.description)
+    sharedAddress = members.count > 1 && Set(members.values).count == 1 ? members.first?.value : nil
   }
+
+  /// The address that several members are listed with, if none has another. It is that of a load balancer in front of them all.
+  package let sharedAddress: HostPort?
 
   package var memberCount: Int { members.count }
 

@@ -53,8 +53,14 @@ package final class Groups: Sendable {
   }
 
   /// Goes on when this node has all that was acknowledged before, or knows that it cannot answer.
-  package func administer(for caller: Caller, _ next: @escaping (GroupAdmin) -> Void) {
-    confirm(for: caller) { next(GroupAdmin(groups: self, caller: caller, refusal: $0, term: self.log.termAsLeader)) }
+  ///
+  /// - Parameter isConfirmed: the end of the log was confirmed after the request had arrived.
+  package func administer(for caller: Caller, isConfirmed: Bool = false, _ next: @escaping (GroupAdmin) -> Void) {
+    func proceed(_ refusal: BrokerError?) {
+      next(GroupAdmin(groups: self, caller: caller, refusal: refusal, term: log.termAsLeader))
+    }
+    guard isConfirmed else { return confirm(for: caller, proceed) }
+    coordinator.prepare { proceed(self.error(of: $0, for: caller)) }
   }
 
   /// - Parameter next: gets why this node cannot answer as the coordinator.

@@ -46,6 +46,11 @@ package final class Catalog: Sendable {
     }
   }
 
+  /// Goes on once a leader can read all that it has acknowledged itself, or has found its disk too slow for that.
+  package func awaitOwnWrites(_ next: @escaping () -> Void) {
+    if log.termAsLeader == nil { next() } else { log.awaitCommitted { _ in next() } }
+  }
+
   /// Goes on once this node knows whether these topics exist.
   ///
   /// - Parameter next: gets why a topic that is missing here may exist all the same.

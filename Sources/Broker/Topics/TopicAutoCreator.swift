@@ -29,7 +29,7 @@ package final class TopicAutoCreator: Sendable {
   }
 
   /// Calls to the leader at a time, each with a connection of its own. Further clients are told to ask again.
-  private static let maximumCalls = 8
+  package static let maximumCalls = 8
 
   package let settings: Settings
   private let log: any ReplicatedLog

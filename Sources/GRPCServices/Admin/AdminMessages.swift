@@ -169,6 +169,8 @@ extension Proglog_Admin_V1_GetStatusResponse {
     retention = Proglog_Admin_V1_RetentionStatus(status.retention)
     if let security { tls = Proglog_Admin_V1_TLSStatus(security) }
     settings["kafka-external-certificate"] = security?.isExternalKafkaLoaded.map { $0 ? "loaded" : "missing" }
+    // The operator learns from this that the node can serve Kafka's clients at one address.
+    settings["kafka-one-address"] = "supported"
   }
 }
 

@@ -19,6 +19,10 @@ struct ClientWorkarounds {
   /// librdkafka ask no other broker while one answers. Old clients would take a closed connection for an older broker.
   var closesWithoutLeader: Bool { library != .unnamed }
 
+  /// Whether a busy leader may send the consumer to a follower unasked. Clients give their names since the release of Kafka that
+  /// introduced that (2.4).
+  var mayBeSentToFollower: Bool { library != .unnamed }
+
   /// Whether Metadata lists the brokers that are down. librdkafka can hang when a broker leaves the list.
   var listsDownBrokers: Bool { library != .javaOrKafkaPython }
 

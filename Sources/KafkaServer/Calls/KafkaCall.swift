@@ -18,12 +18,17 @@ final class KafkaSession {
   /// The first term in which this node led while the connection was opened or used.
   var firstTermAsLeader: Term?
   var refusedBatches = RefusedBatches()
+  var confirmation = SharedConfirmation()
   var workarounds = ClientWorkarounds()
   var leaderlessStay = LeaderlessStay()
   /// Returns the oldest request that has arrived and not begun, with its length.
   var nextRequest: () -> ByteBuffer? = { nil }
   /// Whether the connection has waited for a limit or a quota.
   var hasPaused = false
+  /// When its last Fetch began.
+  var lastFetch = NIODeadline.distantPast
+  /// Whether it has got records while this node did not lead.
+  var hasReadFromFollower = false
   /// The first Fetch makes it.
   var backlogReader: BacklogReader?
   /// The ID of the fetch session that the connection has opened last; 0: none.
@@ -60,6 +65,9 @@ final class KafkaCall {
   /// An answer whose lists have more elements is encoded on another thread. This many take about 10 ms.
   private static let largestPromptAnswer = 10_000
 
+  /// So many changes of one request may wait for a quorum together. Their entries are applied in one turn of the event loop.
+  static let changesAtOnce = 64
+
   let header: RequestHeader
   let session: KafkaSession
   let caller: Caller
@@ -77,6 +85,8 @@ final class KafkaCall {
   var onEnd: (() -> Void)?
   /// The server stops: a request that only waits is to be answered.
   var onDrain: (() -> Void)?
+  /// For a handler that sets ``onDrain`` only after a wait.
+  private(set) var isDraining = false
   private(set) lazy var work = longWork.request(of: caller) { [weak self] in self?.isEnded == false }
   private let longWork: LongWork
   private let onHandOver: () -> Void
@@ -131,7 +141,10 @@ final class KafkaCall {
     (onEnd, onDrain) = (nil, nil)
   }
 
-  func drain() { onDrain?() }
+  func drain() {
+    isDraining = true
+    onDrain?()
+  }
 
   /// Runs the next step of a long request when it is the caller's turn.
   func later(_ step: @escaping () -> Void) { longWork.scheduler.later(for: caller, step) }
@@ -160,5 +173,26 @@ final class KafkaCall {
       later { advance(isStep: true) }
     }
     advance(isStep: false)
+  }
+
+  /// As ``inTurn(_:_:then:)``, but `atOnce` parts begin before any must have ended, so that they share their rounds to a quorum.
+  func inRounds<Part, Outcome>(
+    _ parts: [Part], atOnce: Int, _ work: @escaping (Part, @escaping (Outcome) -> Void) -> Void,
+    then completion: @escaping ([Outcome]) -> Void
+  ) {
+    var outcomes = [Outcome?](repeating: nil, count: parts.count)
+    var running = 0
+    var onIdle: (() -> Void)?
+    inTurn(Array(parts.indices)) { (index, next: @escaping (()) -> Void) in
+      running += 1
+      work(parts[index]) { outcome in
+        outcomes[index] = outcome
+        running -= 1
+        if running == 0 { onIdle.take()?() }
+      }
+      if running >= (index == parts.count - 1 ? 1 : atOnce) { onIdle = { next(()) } } else { next(()) }
+    } then: { _ in
+      completion(outcomes.compactMap { $0 })
+    }
   }
 }

@@ -13,6 +13,7 @@ struct KafkaMetrics: Sendable {
     uniqueKeysWithValues: [KafkaAPI.produce, .fetch, .offsetCommit, .endTxn].map {
       ($0, CoreMetrics.Timer(label: "proglog_kafka_request_duration_seconds", dimensions: [("api", $0.name)]))
     })
+  let movedConsumers = Counter(label: "proglog_kafka_moved_consumers_total")
   let connections = Gauge(label: "proglog_kafka_connections")
 
   func answered(_ call: KafkaCall, at now: NIODeadline) {

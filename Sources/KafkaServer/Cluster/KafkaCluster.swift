@@ -10,6 +10,9 @@ import Synchronization
 
 /// The members as Kafka's clients are told of them.
 struct KafkaCluster: Hashable, Sendable {
+  /// The number of ``asOneBroker(at:)``. The operator's first pod has it too, so that it stays when a log of one pod grows.
+  private static let onlyBroker: Int32 = 0
+
   /// In Kafka's form.
   var id: String?
   /// Also those that are down. librdkafka retires a broker that an answer lacks, and hangs if that was the coordinator of its transaction's group.
@@ -32,6 +35,8 @@ struct KafkaCluster: Hashable, Sendable {
   /// which followers it can reach.
   var brokersForConsumers: [MetadataRequest.Broker] { isOfLeader ? liveBrokers : brokers }
   private let isOfLeader: Bool
+  /// Whether a leader is known, with or without its address.
+  private let isLed: Bool
 
   /// - Parameters:
   ///   - addresses: where members listen for Kafka's clients, by their names.
@@ -45,6 +50,7 @@ struct KafkaCluster: Hashable, Sendable {
     // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
     term = Int32(clamping: status.raft.role.term.rawValue)
     let own = status.peer.id.name
+    isLed = status.leader != nil
     isOfLeader = own == status.leader?.peer.id.name
     let members: [(name: String, rpcAddress: String)] =
       status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
@@ -61,6 +67,18 @@ struct KafkaCluster: Hashable, Sendable {
       if leads { leader = number }
       if let follower, follower.isActive, follower.isReplicating, !follower.refusesEntries { followers[number] = name }
     }
+  }
+
+  /// Returns the cluster as clients see it that reach all members at one address: a single broker, which always leads.
+  /// librdkafka takes several brokers with one address for one, and then waits forever for the leader.
+  func asOneBroker(at address: HostPort) -> KafkaCluster {
+    var cluster = self
+    cluster.brokers = [.init(id: Self.onlyBroker, host: address.host, port: Int32(address.port), rack: nil)]
+    cluster.alive = [Self.onlyBroker]
+    cluster.replicas = [Self.onlyBroker]
+    cluster.followers = [:]
+    cluster.leader = isLed ? Self.onlyBroker : nil
+    return cluster
   }
 
   /// Adds a guess for each member without a known address, unless another member would have the same. librdkafka takes brokers with one
@@ -91,11 +109,16 @@ struct KafkaCluster: Hashable, Sendable {
   ///   - factor: the smallest of the consumer's topics. Java does not read from a broker that is not listed as a replica.
   ///   - lagging: see ``FollowerLag``.
   func nearest(to rack: String, turn: Int = 0, factor: Int? = nil, lagging: Set<String> = []) -> Int32? {
-    let listed = replicas(factor: factor).filter { followers[$0].map { !lagging.contains($0) } ?? false }
+    let listed = readableFollowers(factor: factor, lagging: lagging)
     let readers = brokers.filter { listed.contains($0.id) || $0.id == leader }
     let near = readers.filter { $0.rack == rack }
     let chosen = (near.isEmpty ? readers : near).filter { $0.id != leader }
     return chosen.isEmpty ? nil : chosen[turn % chosen.count].id
+  }
+
+  /// The followers that a consumer may be sent to. The parameters are those of ``nearest(to:turn:factor:lagging:)``.
+  func readableFollowers(factor: Int?, lagging: Set<String>) -> [Int32] {
+    replicas(factor: factor).filter { followers[$0].map { !lagging.contains($0) } ?? false }
   }
 
   /// The number by which clients know a member. It follows from the name alone, so that it stays for as long as the member: `log-2` has 2,

@@ -1,6 +1,7 @@
 import Broker
 import LogFormat
 import NIOCore
+import Raft
 import ReplicaInterface
 import ReplicatedState
 
@@ -47,6 +48,10 @@ final class LeaderWatch {
   private var lastContact = NIODeadline.distantPast
   private var metadataDelay = MetadataDelay()
   private(set) var followerLag = FollowerLag()
+  var load = LeaderLoad()
+  var placement = ReaderPlacement()
+  /// The last entry at the last check, and whether that of the check before was still uncommitted then.
+  private var replication = (last: LogIndex(0), isLate: false)
 
   init(_ broker: Broker, electionTimeout: TimeAmount) {
     self.broker = broker
@@ -94,8 +99,17 @@ final class LeaderWatch {
     awaitsLeader = true
     broker.whenLed {
       self.awaitsLeader = false
-      self.broker.catalog.confirmEnd { _ in }
+      self.confirmLeader()
       self.release()
+    }
+  }
+
+  private func confirmLeader() {
+    let asked = broker.environment.now
+    broker.catalog.confirmEnd { [self] unconfirmed in
+      guard unconfirmed == nil else { return }
+      let now = broker.environment.now
+      load.noteRound(took: now - asked, areEntriesLate: replication.isLate, at: now)
     }
   }
 
@@ -110,8 +124,12 @@ final class LeaderWatch {
     }
     if broker.termAsLeader == nil {
       followerLag = FollowerLag()
+      load = LeaderLoad()
+      placement = ReaderPlacement()
     } else if hasClients {
-      followerLag.observe(broker.cluster.nodeStatus.raft, at: broker.environment.now, electionTimeout: electionTimeout)
+      let status = broker.cluster.nodeStatus.raft
+      followerLag.observe(status, at: broker.environment.now, electionTimeout: electionTimeout)
+      replication = (status.lastIndex, status.commitIndex < replication.last)
     }
     let isLost = contact == .lost
     defer { wasLost = isLost }

@@ -30,6 +30,8 @@ final class KafkaConnection: ChannelDuplexHandler {
   private static let largeAnswerBytes = 256 << 10
   /// An answer to a Produce request with a few dozen partitions.
   private static let smallAnswerBytes = 1 << 10
+  /// This much is read while a request waits for a ``SharedConfirmation``: the requests for a few thousand partitions.
+  private static let readAheadBytes = 256 << 10
 
   private let handlers: KafkaHandlers
   private let session: KafkaSession
@@ -99,6 +101,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     let open = openCalls
     calls = [:]
     for call in open { call.end() }
+    handlers.leaderWatch.value.placement.connectionEnded(session.number)
     handlers.fetchSessions.value.connectionEnded(session.number)
     handlers.shareSessions.value.connectionEnded(session.number)
   }
@@ -113,7 +116,10 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   // MARK: Reading
 
-  private var mayRead: Bool { frames.isEmpty && pausedUntil == nil && !isClosing }
+  private var mayRead: Bool {
+    let hasSpace = frames.isEmpty || session.confirmation.isAsking && queuedBytes < Self.readAheadBytes
+    return hasSpace && pausedUntil == nil && !isClosing
+  }
 
   private var hasPartialRequest: Bool { assembler.partialBytes > 0 || oversized != nil }
 
@@ -160,6 +166,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   private func enqueue(_ frame: ByteBuffer, omitted: [Int: Int] = [:]) {
     frames.append((frame, omitted))
+    session.confirmation.requestArrived()
     queuedBytes += frame.readableBytes
   }
 
@@ -299,6 +306,8 @@ final class KafkaConnection: ChannelDuplexHandler {
   // MARK: Ending
 
   var workarounds: ClientWorkarounds { session.workarounds }
+
+  var isExternal: Bool { session.isExternal }
 
   func answerWaitingFetches() {
     for call in openCalls where call.header.api == KafkaAPI.fetch.rawValue || call.isShareFetch { call.drain() }

@@ -73,9 +73,11 @@ package final class KafkaConnections {
     let (this, interval) = (NIOLoopBound(self, eventLoop: eventLoop), handlers.leaderWatch.value.checkInterval)
     sweep = eventLoop.scheduleRepeatedTask(initialDelay: Self.sweepInterval, delay: Self.sweepInterval) { _ in
       this.value.closeOverdue()
+      this.value.handlers.reviewExternalAddresses()
     }
     watch = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
       this.value.checkLeader()
+      this.value.drainSharedAddress()
       this.value.wakeProducers()
     }
   }
@@ -105,6 +107,12 @@ package final class KafkaConnections {
       handlers.reportSendingAway(channel.remoteAddress)
       channel.close(promise: nil)
     }
+  }
+
+  /// A client that knows only one broker finds the next leader only by connecting again.
+  private func drainSharedAddress() {
+    guard handlers.hasOneAddress, handlers.broker.termAsLeader == nil else { return }
+    for (connection, _) in oldestFirst where connection.isExternal { connection.drain() }
   }
 
   /// See ``AwaitedOffsets``.

@@ -1,6 +1,7 @@
 package import Basics
 import Broker
 import Certificates
+package import Forwarding
 import Glibc
 package import Logging
 package import NIOCore
@@ -54,12 +55,15 @@ package struct KafkaListener: Service {
   let ioLoops: (any EventLoopGroup)?
   let keeper: ConnectionKeeper
   let scheduler: FairScheduler
+  let forwarder: NIOLoopBound<Forwarder>
+  let forwardingServer: NIOLoopBound<ForwardingServer>
   let logger: Logger
   let onListening: @Sendable (HostPort) -> Void
 
   package init(
     handlers: KafkaHandlers, settings: Settings, tls: NodeTLS?, ioLoops: (any EventLoopGroup)?,
-    keeper: ConnectionKeeper, scheduler: FairScheduler, logger: Logger,
+    keeper: ConnectionKeeper, scheduler: FairScheduler, forwarder: NIOLoopBound<Forwarder>,
+    forwardingServer: NIOLoopBound<ForwardingServer>, logger: Logger,
     onListening: @escaping @Sendable (HostPort) -> Void
   ) {
     self.handlers = handlers
@@ -68,6 +72,8 @@ package struct KafkaListener: Service {
     self.ioLoops = ioLoops
     self.keeper = keeper
     self.scheduler = scheduler
+    self.forwarder = forwarder
+    self.forwardingServer = forwardingServer
     self.logger = logger
     self.onListening = onListening
   }
@@ -82,6 +88,11 @@ package struct KafkaListener: Service {
     var listeners = [try await listenInside(on: port, connections)]
     if let port = settings.externalPort {
       listeners.append(try await listen(on: port, connections, isExternal: true))
+      try await eventLoop.submit {
+        forwardingServer.value.acceptTunnel = { tunnel in
+          try serve(tunnel, keeper.admit(tunnel, on: .kafka), connections.value, isExternal: true)
+        }
+      }.get()
     }
     let bound = HostPort(host: settings.host, port: listeners[0].localAddress?.port ?? port)
     let advertised = settings.advertised ?? HostPort(host: settings.advertisedHost, port: bound.port)
@@ -98,6 +109,7 @@ package struct KafkaListener: Service {
     try await eventLoop.submit { connections.value.startChecks() }.get()
     try? await gracefulShutdown()
     for listener in listeners { try? await listener.close() }
+    try await eventLoop.submit { forwardingServer.value.acceptTunnel = nil }.get()
     try await eventLoop.flatSubmit { connections.value.drain(within: TimeAmount(settings.shutdownTimeout)) }.get()
   }
 
@@ -141,28 +153,53 @@ package struct KafkaListener: Service {
   private func accept(
     _ socket: any Channel, _ connections: NIOLoopBound<KafkaConnections>, isExternal: Bool
   ) -> EventLoopFuture<Void> {
-    func secure() throws -> (() -> CertificateIdentity?)? {
-      try tls?.secureKafkaClient(socket, takesLogins: !handlers.mechanisms.isEmpty, isExternal: isExternal)
+    let lease = keeper.admit(socket, on: .kafka)
+    guard isExternal, handlers.hasOneAddress else { return keep(socket, lease, connections, isExternal: isExternal) }
+    // The socket is not read until this succeeds, and is closed if it fails.
+    return eventLoop.flatSubmit { forwarder.value.tunnel(socket, lease: lease, keeper: keeper) }
+      .hop(to: socket.eventLoop).flatMap { isTunnelled in
+        if isTunnelled { return socket.eventLoop.makeSucceededVoidFuture() }
+        if handlers.broker.takesWrites { return keep(socket, lease, connections, isExternal: true) }
+        handlers.report(
+          "this node has found no leader to pass the connection on to: see 'logctl cluster status'", "no_quorum",
+          socket.remoteAddress)
+        return socket.close()
+      }
+  }
+
+  private func secure(_ channel: any Channel, isExternal: Bool) throws -> (() -> CertificateIdentity?)? {
+    try tls?.secureKafkaClient(channel, takesLogins: !handlers.mechanisms.isEmpty, isExternal: isExternal)
+  }
+
+  /// Serves a channel of the node's event loop.
+  private func serve(
+    _ channel: any Channel, _ lease: ConnectionLease, _ connections: KafkaConnections, isExternal: Bool
+  ) throws {
+    let certificate = try secure(channel, isExternal: isExternal)
+    try connections.accept(channel, isExternal: isExternal, lease: lease, scheduler: scheduler) {
+      certificate?().flatMap(handlers.broker.gate.principal)
+    }
+  }
+
+  /// Serves a socket on this node.
+  private func keep(
+    _ socket: any Channel, _ lease: ConnectionLease, _ connections: NIOLoopBound<KafkaConnections>, isExternal: Bool
+  ) -> EventLoopFuture<Void> {
+    guard ioLoops != nil else {
+      return eventLoop.makeCompletedFuture { try serve(socket, lease, connections.value, isExternal: isExternal) }
     }
     let gate = handlers.broker.gate
-    let lease = keeper.admit(socket, on: .kafka)
-    guard ioLoops != nil else {
-      return eventLoop.makeCompletedFuture {
-        let certificate = try secure()
-        try connections.value.accept(socket, isExternal: isExternal, lease: lease, scheduler: scheduler) {
-          certificate?().flatMap(gate.principal)
+    // The socket is not read until this succeeds.
+    return socket.eventLoop.makeCompletedFuture {
+      try RelayedChannel(socket, to: eventLoop, identify: try secure(socket, isExternal: isExternal))
+    }
+    .flatMap { channel in
+      eventLoop.submit {
+        try connections.value.accept(channel, isExternal: isExternal, lease: lease, scheduler: scheduler) {
+          channel.identity.flatMap(gate.principal)
         }
       }
     }
-    // The socket is not read until this succeeds.
-    return socket.eventLoop.makeCompletedFuture { try RelayedChannel(socket, to: eventLoop, identify: try secure()) }
-      .flatMap { channel in
-        eventLoop.submit {
-          try connections.value.accept(channel, isExternal: isExternal, lease: lease, scheduler: scheduler) {
-            channel.identity.flatMap(gate.principal)
-          }
-        }
-      }
   }
 }
 

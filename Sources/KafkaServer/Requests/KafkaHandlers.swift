@@ -8,6 +8,7 @@ import KafkaProtocol
 import LogFormat
 package import Logging
 import NIOCore
+import Raft
 import ReplicaInterface
 import ReplicatedState
 import Synchronization
@@ -25,12 +26,12 @@ package final class KafkaHandlers: Sendable {
     package var usersFile: String?
     /// Where clients of the external port reach each member, as a ``ClientAddressBook``.
     package var addressesFile: String?
-    /// Consumers without a rack are sent to followers too.
-    package var followerReads: Bool
+    /// Whether consumers without a rack are sent to followers; nil: when the leader is busy.
+    package var followerReads: Bool?
 
     package init(
       electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil,
-      followerReads: Bool = false
+      followerReads: Bool? = nil
     ) {
       self.electionTimeout = electionTimeout
       self.retention = retention
@@ -59,7 +60,7 @@ package final class KafkaHandlers: Sendable {
   let maximumRequestBytes: Int
   /// The retention policy of topics that have none of their own.
   let retention: RetentionPolicy
-  let followerReads: Bool
+  let followerReads: Bool?
   /// nil: there is no file of users.
   package let users: EditedFile<PasswordUsers>?
   let passwordChecks: NIOLoopBound<PasswordChecks>
@@ -75,6 +76,7 @@ package final class KafkaHandlers: Sendable {
   private let tracer: SpanTracer?
   private let logger: Logger
   private let throttle = Mutex(LogThrottle())
+  private let addressProblem = Mutex<String?>(nil)
   private let missingTopics = Mutex(MissingTopicReports())
 
   /// Call it on the node's event loop.
@@ -112,6 +114,7 @@ package final class KafkaHandlers: Sendable {
       throw Refusal(reason: "API \(header.api) of Kafka is not supported\(Self.client(header))", label: "unknown_api")
     }
     metrics.began(api)
+    call.session.confirmation.requestBegan(mayWrite: api.mayWrite)
     guard versions.contains(header.version) else {
       // Clients ask in their newest version, and in an older one after this answer.
       if api == .apiVersions { return answerUnknownVersion(call) }
@@ -204,9 +207,27 @@ package final class KafkaHandlers: Sendable {
       ])
   }
 
+  /// Whether clients of the external port reach all members at one address. Only the leader serves them then.
+  var hasOneAddress: Bool { externalAddresses?.contents.sharedAddress != nil }
+
+  /// Logs each new problem of the external addresses. The file and the members change independently of each other.
+  func reviewExternalAddresses() {
+    guard let book = externalAddresses?.contents else { return }
+    let problem = book.problem(forMembers: broker.cluster.nodeStatus.configuration?.members.map(\.peer.id.name) ?? [])
+    guard addressProblem.withLock({ exchange(&$0, with: problem) }) != problem, let problem else { return }
+    logger.warning(
+      "clients of Kafka's external port cannot reach every member",
+      metadata: [
+        "why": "\(problem)",
+        "what_to_do": "in --kafka-addresses-file, give each member its own address, or all the same",
+      ])
+  }
+
   /// The members as of now, where the caller reaches them.
   func cluster(for call: KafkaCall) -> KafkaCluster {
-    addresses.cluster(broker.cluster.nodeStatus, outside: call.session.isExternal ? externalAddresses?.contents : nil)
+    let outside = call.session.isExternal ? externalAddresses?.contents : nil
+    let cluster = addresses.cluster(broker.cluster.nodeStatus, outside: outside)
+    return outside?.sharedAddress.map(cluster.asOneBroker) ?? cluster
   }
 
   /// A partition that the caller may use in that way.

@@ -5,6 +5,7 @@ import Broker
 import Certificates
 import CommitLog
 import ConfigFiles
+import Forwarding
 import GRPCServices
 import Gossip
 import HTTPAPI
@@ -91,9 +92,6 @@ struct NodeService: Service {
     }.get()
     defer { for task in periodicTasks { task.cancel() } }
 
-    let router = Router(context: APIRequestContext.self)
-    if let tracer { router.middlewares.add(TracedRequests(tracer: tracer)) }
-    router.middlewares.add(MetricsMiddleware())
     let addresses = ClientAddresses(
       path: configuration.clientAddressesFile,
       ownHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host)
@@ -115,27 +113,20 @@ struct NodeService: Service {
         log: replica, cluster: replica, gate: gate, scheduler: threads.scheduler, autoCreation: autoCreation,
         logger: logger)
     }.get()
+    let forwarding = try await loop.submit {
+      ForwardingService(
+        broker: broker, tls: security?.tls, scheduler: threads.scheduler,
+        electionTimeout: TimeAmount(configuration.electionTimeout), logger: logger)
+    }.get()
     let racks = configuration.kafka.racksFile.map(MemberRacks.file)
     let kafkaAddresses = KafkaAddresses { racks?.contents.members ?? [:] }
-    let kafka = try await makeKafkaListener(broker, security, addresses: kafkaAddresses, on: threads)
+    let kafka = try await makeKafkaListener(broker, security, forwarding, addresses: kafkaAddresses, on: threads)
     let files = reloaders(addresses, limiter, kafka.handlers, racks, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let mounted = try await readers.runIfActive {
       MountedFiles(configuration, security, addresses, limiter, kafka.handlers, racks: racks)
     }
-    let answers = HTTPAnswers(
-      gate: gate, values: configuration.httpValues,
-      batchLimits: replica.batchLimits)
-    if let tokens = security?.tokens { router.middlewares.add(BearerAuthentication(tokens: tokens, answers: answers)) }
-    RecordsAPI(broker: broker, answers: answers).addRoutes(to: router)
-    TopicsAPI(broker: broker, answers: answers).addRoutes(to: router)
-    QueuesAPI(broker: broker, answers: answers).addRoutes(to: router)
-    DescriptionAPI(answers: answers).addRoutes(to: router)
-    let http = HTTPListener(
-      responder: router.buildResponder(), tls: security?.tls, keeper: keeper, port: .http,
-      address: HostPort(host: configuration.bindAddress.host, port: configuration.httpPort),
-      what: "HTTP API", setting: .httpPort, shutdownTimeout: configuration.shutdownTimeout, logger: logger
-    ) { [board] in board.post(.http, $0) }
+    let http = try await makeHTTPListener(broker, security, forwarding)
     let twins = TwinWatch()
     let peers = try await loop.submit { [configuration, logger] in
       let peers = PeerHub(
@@ -147,8 +138,8 @@ struct NodeService: Service {
     }.get()
     let rpc = RPCService(
       configuration: configuration, security: security, replica: replica, broker: broker, kafka: kafka.handlers,
-      files: nodeFiles, mounted: mounted, readers: readers, peers: peers, ioLoops: ioLoops, keeper: keeper,
-      scheduler: threads.scheduler, board: board, tracer: tracer, logger: logger)
+      files: nodeFiles, mounted: mounted, readers: readers, peers: peers, forwarding: forwarding, ioLoops: ioLoops,
+      keeper: keeper, scheduler: threads.scheduler, board: board, tracer: tracer, logger: logger)
     let contact = GossipContact()
     var services: [any Service] = [
       ReplicaService(replica: replica, peers: peers, watchdog: watchdog),
@@ -158,6 +149,7 @@ struct NodeService: Service {
       ) {
         [board, configuration] in board.post(.gossip, HostPort("\($0)") ?? configuration.bindAddress)
       },
+      forwarding,
       APIService(apis: [rpc, http, kafka].map(watchdog.watching)),
     ]
     // In managed mode nobody but an administrator makes members.
@@ -218,8 +210,39 @@ struct NodeService: Service {
     ].compactMap(\.self)
   }
 
+  private func makeHTTPListener(
+    _ broker: Broker, _ security: NodeSecurity?, _ forwarding: ForwardingService
+  ) async throws -> HTTPListener<APIRequestContext> {
+    let answers = HTTPAnswers(
+      gate: broker.gate, values: configuration.httpValues, batchLimits: broker.catalog.batchLimits)
+    let router = Router(context: APIRequestContext.self)
+    if let tracer { router.middlewares.add(TracedRequests(tracer: tracer)) }
+    router.middlewares.add(MetricsMiddleware())
+    let origins = OriginPolicy(allowed: configuration.httpAllowedOrigins, hasTLS: security != nil)
+    if !configuration.httpAllowedOrigins.isEmpty { router.middlewares.add(CrossOriginAnswers(origins)) }
+    if let tokens = security?.tokens { router.middlewares.add(BearerAuthentication(tokens: tokens, answers: answers)) }
+    router.middlewares.add(OriginCheck(origins, answers: answers))
+    if !configuration.isForwardingOff {
+      router.middlewares.add(RequestForwarding(forwarder: forwarding.forwarder, broker: broker, answers: answers))
+    }
+    RecordsAPI(broker: broker, answers: answers).addRoutes(to: router)
+    TopicsAPI(broker: broker, answers: answers).addRoutes(to: router)
+    QueuesAPI(broker: broker, answers: answers).addRoutes(to: router)
+    DescriptionAPI(answers: answers).addRoutes(to: router)
+    let responder = router.buildResponder()
+    let loop = broker.environment.eventLoop
+    let forwarded = ForwardedRequestService(responder: responder, eventLoop: loop, logger: logger.quietened())
+    try await loop.submit { forwarding.server.value.services[.http] = forwarded.serve }.get()
+    return HTTPListener(
+      responder: responder, tls: security?.tls, keeper: keeper, port: .http,
+      address: HostPort(host: configuration.bindAddress.host, port: configuration.httpPort),
+      what: "HTTP API", setting: .httpPort, shutdownTimeout: configuration.shutdownTimeout, logger: logger
+    ) { [board] in board.post(.http, $0) }
+  }
+
   private func makeKafkaListener(
-    _ broker: Broker, _ security: NodeSecurity?, addresses: KafkaAddresses, on threads: NodeThreads
+    _ broker: Broker, _ security: NodeSecurity?, _ forwarding: ForwardingService, addresses: KafkaAddresses,
+    on threads: NodeThreads
   ) async throws -> KafkaListener {
     let (settings, eventLoop) = (configuration.kafka, broker.environment.eventLoop)
     if settings.usersFile != nil, security == nil {
@@ -247,7 +270,8 @@ struct NodeService: Service {
         advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, rack: settings.rack,
         shutdownTimeout: configuration.shutdownTimeout,
         listensOnIPv6Loopback: configuration.isDevelopment && configuration.bindAddress.host == "127.0.0.1"),
-      tls: security?.tls, ioLoops: threads.ioLoops, keeper: keeper, scheduler: threads.scheduler, logger: logger
+      tls: security?.tls, ioLoops: threads.ioLoops, keeper: keeper, scheduler: threads.scheduler,
+      forwarder: forwarding.forwarder, forwardingServer: forwarding.server, logger: logger
     ) { [board] in board.post(.kafka, $0) }
   }
 

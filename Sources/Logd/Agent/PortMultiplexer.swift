@@ -2,6 +2,7 @@ import Authorization
 import Basics
 import Broker
 import CoreMetrics
+import Forwarding
 import Glibc
 import Gossip
 import Logging
@@ -43,6 +44,7 @@ struct PortMultiplexer: Sendable {
   private static let interval = TimeAmount.seconds(10)
 
   private let peers: NIOLoopBound<PeerHub>
+  private let forwarding: ForwardingService?
   private let keeper: ConnectionKeeper
   private let scheduler: FairScheduler?
   private let security: NodeSecurity?
@@ -58,12 +60,14 @@ struct PortMultiplexer: Sendable {
 
   /// - Parameter security: of the gRPC API; that of peers is the peers'.
   init(
-    peers: NIOLoopBound<PeerHub>, keeper: ConnectionKeeper, scheduler: FairScheduler? = nil,
+    peers: NIOLoopBound<PeerHub>, forwarding: ForwardingService? = nil, keeper: ConnectionKeeper,
+    scheduler: FairScheduler? = nil,
     security: NodeSecurity? = nil,
     ioLoops: (any EventLoopGroup)? = nil,
     firstByteTimeout: TimeAmount = .seconds(10), logger: Logger
   ) {
     self.peers = peers
+    self.forwarding = forwarding
     self.keeper = keeper
     self.scheduler = scheduler
     self.security = security
@@ -127,6 +131,9 @@ struct PortMultiplexer: Sendable {
     do {
       switch (spoken, security) {
       case (.peer, _): try peers.value.accept(channel, onGreeted: lease.release)
+      case (.forwarding, _):
+        guard let forwarding else { throw Refusal.unknownProtocol }
+        try forwarding.accept(channel, lease)
       case (.plaintext, nil): try server.attach(to: channel, admit: admission(by: lease))
       case (.tls, let security?): try attach(channel, lease, security, to: server)
       case (.plaintext, .some): throw Refusal.plaintext
@@ -136,7 +143,7 @@ struct PortMultiplexer: Sendable {
         throw Refusal.unknownProtocol
       case (.unknown, _): throw Refusal.unknownProtocol
       }
-      if spoken != .peer { try scheduler?.scheduleReads(of: channel, for: lease) }
+      if !spoken.isOfNode { try scheduler?.scheduleReads(of: channel, for: lease) }
     } catch {
       report(error, channel)
       throw error
@@ -201,6 +208,8 @@ struct PortMultiplexer: Sendable {
 enum PortProtocol: Hashable, Sendable {
   /// Another node.
   case peer
+  /// Another node, which passes on what its clients send.
+  case forwarding
   /// TLS: the type of its first record, a handshake (RFC 8446 §5.1).
   case tls
   /// gRPC without TLS: HTTP/2's preface, or as much of it as there is. HTTP/2's handler sees to the rest.
@@ -221,6 +230,7 @@ enum PortProtocol: Hashable, Sendable {
     switch bytes.first {
     case nil: return nil
     case PeerConnection.protocolByte: self = .peer
+    case ForwardingServer.protocolByte: self = .forwarding
     case Self.tlsHandshake: self = .tls
     default:
       if Self.preface.starts(with: bytes.prefix(Self.preface.count)) {
@@ -230,6 +240,9 @@ enum PortProtocol: Hashable, Sendable {
       }
     }
   }
+
+  /// The first byte of these only names the protocol, and is not passed on.
+  var isOfNode: Bool { self == .peer || self == .forwarding }
 
   private static func isMethod(_ bytes: ByteBufferView) -> Bool {
     let word = bytes.prefix { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) }
@@ -274,7 +287,7 @@ final class FirstByteHandler: ChannelInboundHandler, RemovableChannelHandler {
     var bytes = unwrapInboundIn(data)
     guard let spoken = PortProtocol(firstBytes: bytes.readableBytesView) else { return }
     if spoken == .tls || spoken == .plaintext, moveClient?(bytes) == true { return context.close(promise: nil) }
-    if spoken == .peer { bytes.moveReaderIndex(forwardBy: 1) }
+    if spoken.isOfNode { bytes.moveReaderIndex(forwardBy: 1) }
     let pipeline = context.pipeline.syncOperations
     do {
       try onFirstByte(spoken)

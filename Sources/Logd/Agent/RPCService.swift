@@ -1,6 +1,7 @@
 import Basics
 import Broker
 import CommitLog
+import Forwarding
 import GRPCServices
 import KafkaServer
 import LogFormat
@@ -39,6 +40,7 @@ struct RPCService: Service {
   let mounted: MountedFiles
   let readers: NIOThreadPool
   let peers: NIOLoopBound<PeerHub>
+  let forwarding: ForwardingService
   /// For the connections of clients; nil: they are served on the replica's loop.
   let ioLoops: (any EventLoopGroup)?
   let keeper: ConnectionKeeper
@@ -133,12 +135,16 @@ struct RPCService: Service {
       descriptorSets: [descriptors], services: Self.serviceNames + [HealthService.name])
     let overrides = FileOverrideService(
       mounted: mounted, hasTLS: security != nil, readers: readers, eventLoop: replica.eventLoop, logger: logger)
-    let methods =
+    let ownMethods =
       [
         service.methods, admin.methods, RetentionService(broker: broker, retention: files).methods,
         LimitService(limits: broker.tableLimits).methods, topicMethods, QueueWorkerService(broker: broker).methods,
         QueueAdminService(queues: broker.queues, longWork: broker.longWork).methods, [overrides.method],
       ].flatMap(\.self)
+    let forwarded = ForwardedCallService(methods: ownMethods, broker: broker, tracer: callTracer, logger: logger)
+    try await replica.eventLoop.submit { forwarding.server.value.services[.grpc] = forwarded.serve }.get()
+    let methods =
+      configuration.isForwardingOff ? ownMethods : ownMethods.map { $0.forwarded(by: forwarding.forwarder, broker) }
     let router = RPCRouter(methods + health.methods + reflection.methods)
     var limits = RPCServer.Configuration.defaults
     let wanted = HostPort(host: configuration.bindAddress.host, port: configuration.rpcPort)
@@ -158,7 +164,8 @@ struct RPCService: Service {
       handlerLoop: replica.eventLoop, logger: logger)
     do {
       let multiplexer = PortMultiplexer(
-        peers: peers, keeper: keeper, scheduler: scheduler, security: security, ioLoops: ioLoops, logger: logger)
+        peers: peers, forwarding: forwarding, keeper: keeper, scheduler: scheduler, security: security,
+        ioLoops: ioLoops, logger: logger)
       let bound = try await server.start(onAccept: multiplexer.accept, onListen: { try keeper.pace($0, of: .rpc) })
       // With port 0 it is known only now. No call can come before, since the port is told to nobody.
       let address = HostPort(host: wanted.host, port: bound.first?.port ?? wanted.port)

@@ -17,8 +17,8 @@ struct KafkaSettings: Hashable, Sendable {
   var rack: String?
   /// The racks of members that have none of their own, as ``MemberRacks``.
   var racksFile: String?
-  /// Consumers without a rack read from followers too.
-  var followerReads = false
+  /// Whether consumers without a rack are sent to followers; nil: when the leader is busy.
+  var followerReads: Bool?
   /// Who may log in with a password; nil: nobody.
   var usersFile: String?
   /// A second port, for clients outside the members' network. Kafka's requests do not say by which address they came.

@@ -164,7 +164,7 @@ extension NodeConfiguration {
         origin: settings.origin(of: .kafkaAdvertise), problem: "clients cannot connect to port 0",
         allowed: "write the port at which they reach this node")
     }
-    if kafkaPort == nil, kafka != KafkaSettings() {
+    if kafkaPort == nil, kafka != KafkaSettings(), kafka != KafkaSettings(followerReads: false) {
       throw ConfigurationError(
         origin: settings.origin(
           of: .kafkaAdvertise, .kafkaExternalPort, .kafkaRack, .kafkaAutoCreate, .kafkaUsersFile, .kafkaFollowerReads),

@@ -22,6 +22,10 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var rpcPort = 8400
   package var httpPort = 8080
   package var httpValues = HTTPValues.base64
+  /// The web pages that may make changes over HTTP.
+  var httpAllowedOrigins: [String] = []
+  /// A follower refuses the calls of gRPC and HTTP that need the leader.
+  var isForwardingOff = false
   package var opsPort = 8402
   /// Where clients reach this node's gRPC API; nil: where it listens.
   package var advertiseRPCAddress: HostPort?

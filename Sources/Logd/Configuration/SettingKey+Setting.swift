@@ -20,6 +20,14 @@ extension SettingKey {
       Setting(
         .choice("form"), \.httpValues,
         "How the HTTP API writes record values: base64, or text for the value as it is.")
+    case .httpAllowedOrigins:
+      Setting(
+        .origins, \.httpAllowedOrigins,
+        "Web pages that may use the HTTP API, such as https://app.example.com; * lets all write, but not read.")
+    case .noForwarding:
+      Setting(
+        .toggle, \.isForwardingOff,
+        "Refuse HTTP and gRPC calls that need the leader, with 421 or NOT_LEADER, instead of passing them on to it.")
     case .opsPort: Setting(.port, \.opsPort, "Port of /livez /readyz /startupz /metrics.")
     case .advertiseRPCAddress:
       Setting(
@@ -143,7 +151,8 @@ extension SettingKey {
     case .kafkaAddressesFile:
       Setting(
         .path, \.kafka.addressesFile,
-        "Where clients of that port reach the members: YAML with \"members\", NAME: HOST:PORT.")
+        "Where clients of that port reach the members: YAML with \"members\", NAME: HOST:PORT. All may share one address."
+      )
     case .kafkaExternalCertificateFile:
       Setting(
         .path, \.kafka.externalCertificateFile,
@@ -155,8 +164,8 @@ extension SettingKey {
       Setting(.path, \.kafka.racksFile, "The racks of members without --kafka-rack: YAML with a line NAME: RACK each.")
     case .kafkaFollowerReads:
       Setting(
-        .toggle, \.kafka.followerReads,
-        "Send consumers without a client.rack to followers too. All of them must support that (KIP-392); see docs/kafka.md."
+        .toggle, \.kafka.followerReads, default: "when the leader is busy",
+        "Send consumers without a client.rack to followers always (true), which all must support (KIP-392), or never (false)."
       )
     case .maximumInflightBytes:
       Setting(

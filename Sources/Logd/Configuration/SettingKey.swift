@@ -73,6 +73,8 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case maximumInflightBytes = "max-inflight-bytes"
   case kafkaFollowerReads = "kafka-follower-reads"
   case noDirectIO = "no-direct-io"
+  case noForwarding = "no-forwarding"
+  case httpAllowedOrigins = "http-allowed-origins"
 
   package static let environmentPrefix = "LOGD_"
 

@@ -32,6 +32,25 @@ extension SettingType<String> {
   }
 }
 
+extension SettingType<[String]> {
+  static var origins: Self {
+    Self(
+      shape: .list, placeholder: "origin,…",
+      parse: { text throws(UnusableValue) in
+        let origins = text.split(separator: ",").map { String($0.trimmingBlanks) }.filter { !$0.isEmpty }
+        for origin in origins where origin != "*" {
+          let parts = origin.split(separator: "://")
+          guard parts.count == 2, !parts[1].contains(where: "/?#* ".contains) else {
+            throw UnusableValue(
+              "\"\(origin)\" is not an origin",
+              allowed: "write SCHEME://HOST or SCHEME://HOST:PORT without a path, or *")
+          }
+        }
+        return origins
+      }, text: { $0.joined(separator: ",") })
+  }
+}
+
 extension SettingType<HostPort> {
   static var address: Self {
     Self(

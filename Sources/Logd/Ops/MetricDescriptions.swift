@@ -126,6 +126,11 @@ enum MetricDescriptions {
     .init("proglog_connections_displaced_total", "Waiting connections closed to accept new ones."),
     .init("proglog_connections_refused_total", "Requests whose connection was over the share of its caller or port."),
     .init("proglog_connections_failed_accepts_total", "Failures to accept, for lack of file descriptors or memory."),
+    .init(
+      "proglog_kafka_moved_consumers_total", "Times that this node, as a busy leader, sent a consumer to a follower."),
+    .init("proglog_forwarded_calls_total", "Calls that needed the leader while this node took no writes, by outcome."),
+    .init("proglog_forwarded_bytes", "Bytes of the calls that wait for the leader's answer; at most 64 MiB."),
+    .init("proglog_forwarded_kafka_connections", "Connections of Kafka's clients that are passed on to the leader."),
     .init("proglog_port_silent_connections_total", "Connections closed because they sent nothing."),
     .init(
       "proglog_port_refused_connections_total",

@@ -14,8 +14,8 @@
 /// A member calls Join until it has an assignment, and FetchOffsets. It then reads its partitions with log.v2.Log, and calls Heartbeat
 /// and Commit regularly. When a heartbeat says so, it stops reading, commits, and joins again. At the end it commits, and calls Leave.
 ///
-/// Send all calls to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Members
-/// continue with a new leader as they were. Every call can be repeated.
+/// The leader serves all calls. Other nodes forward them, or if they cannot, refuse them with FAILED_PRECONDITION and an ErrorInfo of
+/// reason NOT_LEADER. Members continue with a new leader as they were. Every call can be repeated.
 
 package import SwiftProtobuf
 

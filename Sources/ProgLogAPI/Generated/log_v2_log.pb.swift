@@ -11,8 +11,8 @@
 /// Records of topics. A topic has one or more partitions; each partition is an order of records of its own, with offsets from 0.
 /// The topic `log` is the one that log.v1 reads and writes: it has one partition, and its records have a value only.
 ///
-/// Calls that append go to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Reads
-/// are served by every node.
+/// Calls that append go to the leader. Other nodes forward them, or if they cannot, refuse them with FAILED_PRECONDITION and an
+/// ErrorInfo of reason NOT_LEADER. Reads are served by every node.
 
 #if canImport(FoundationEssentials)
 package import FoundationEssentials

@@ -8,9 +8,9 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// Workers of queues. A queue hands each record of its topics to one worker at a time, until one accepts it. Queues are the share groups of
-/// Kafka's clients, and proglog.admin.v1.Queues creates them. Send all calls to the leader; other nodes refuse them with
-/// FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Needs cluster version 4.
+/// Workers of queues. A queue hands each record of its topics to one worker at a time, until one accepts it. Queues are the share
+/// groups of Kafka's clients, and proglog.admin.v1.Queues creates them. The leader serves all calls. Other nodes forward them, or if
+/// they cannot, refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Needs cluster version 4.
 
 package import SwiftProtobuf
 

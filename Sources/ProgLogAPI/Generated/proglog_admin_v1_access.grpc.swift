@@ -1,6 +1,7 @@
-/// ACLs, SCRAM users and quotas that are stored in the log. They need cluster version 3: a cluster of an earlier version
-/// refuses every call with FAILED_PRECONDITION. Send changes to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo
-/// of reason NOT_LEADER. Every node lists, with all changes that were acknowledged before the call.
+/// ACLs, SCRAM users and quotas that are stored in the log. They need cluster version 3: a cluster of an earlier version refuses every
+/// call with FAILED_PRECONDITION. The leader serves changes. Other nodes forward them, or if they cannot, refuse them with
+/// FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Every node lists, with all changes that were acknowledged before the
+/// call.
 ///
 /// Listing needs `admin` on `*`, or an ACL that allows Describe on the cluster. Changing needs `admin` on `*`, or Alter on the cluster.
 /// For quotas, the operations are DescribeConfigs and AlterConfigs.

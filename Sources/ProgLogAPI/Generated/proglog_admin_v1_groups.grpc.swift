@@ -1,5 +1,6 @@
-/// Consumer groups: names under which readers keep how far they have read. They are the groups that Kafka's clients have. Send all calls to the
-/// leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER.
+/// Consumer groups: names under which readers keep how far they have read. They are the groups that Kafka's clients have. The leader
+/// serves all calls. Other nodes forward them, or if they cannot, refuse them with FAILED_PRECONDITION and an ErrorInfo of reason
+/// NOT_LEADER.
 
 // DO NOT EDIT.
 // swift-format-ignore-file

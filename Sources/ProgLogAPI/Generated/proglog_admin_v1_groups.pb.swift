@@ -8,8 +8,9 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// Consumer groups: names under which readers keep how far they have read. They are the groups that Kafka's clients have. Send all calls to the
-/// leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER.
+/// Consumer groups: names under which readers keep how far they have read. They are the groups that Kafka's clients have. The leader
+/// serves all calls. Other nodes forward them, or if they cannot, refuse them with FAILED_PRECONDITION and an ErrorInfo of reason
+/// NOT_LEADER.
 
 package import SwiftProtobuf
 

@@ -1,6 +1,7 @@
-/// Topics that are copied from another cluster with their offsets; `logctl mirror` is the client. They need cluster version 3:
-/// a cluster of an earlier version refuses every call with FAILED_PRECONDITION. Send all calls to the leader; other nodes refuse
-/// them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Every call needs `admin` on `*`, and may be repeated.
+/// Topics that are copied from another cluster with their offsets; `logctl mirror` is the client. They need cluster version 3: a
+/// cluster of an earlier version refuses every call with FAILED_PRECONDITION. The leader serves all calls. Other nodes forward them, or
+/// if they cannot, refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Every call needs `admin` on `*`, and may
+/// be repeated.
 
 // DO NOT EDIT.
 // swift-format-ignore-file

@@ -1,5 +1,6 @@
-/// Queues, which Kafka's clients call share groups, and the settings of groups. Workers use log.v2.Queues. Send all calls to the leader;
-/// other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Needs cluster version 4.
+/// Queues, which Kafka's clients call share groups, and the settings of groups. Workers use log.v2.Queues. The leader serves all calls.
+/// Other nodes forward them, or if they cannot, refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Needs
+/// cluster version 4.
 
 // DO NOT EDIT.
 // swift-format-ignore-file

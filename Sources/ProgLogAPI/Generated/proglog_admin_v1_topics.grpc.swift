@@ -1,5 +1,6 @@
-/// Administration of topics. Send changes to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of reason
-/// NOT_LEADER. Each change is answered once it is committed, and repeating it succeeds without effect.
+/// Administration of topics. The leader serves changes. Other nodes forward them, or if they cannot, refuse them with
+/// FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Each change is answered once it is committed, and repeating it succeeds
+/// without effect.
 
 // DO NOT EDIT.
 // swift-format-ignore-file

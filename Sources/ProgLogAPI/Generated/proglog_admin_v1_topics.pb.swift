@@ -8,8 +8,9 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// Administration of topics. Send changes to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of reason
-/// NOT_LEADER. Each change is answered once it is committed, and repeating it succeeds without effect.
+/// Administration of topics. The leader serves changes. Other nodes forward them, or if they cannot, refuse them with
+/// FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER. Each change is answered once it is committed, and repeating it succeeds
+/// without effect.
 
 #if canImport(FoundationEssentials)
 package import FoundationEssentials

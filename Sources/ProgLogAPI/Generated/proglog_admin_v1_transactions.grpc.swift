@@ -1,5 +1,5 @@
-/// The transactions of Kafka's producers. Send all calls to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of
-/// reason NOT_LEADER.
+/// The transactions of Kafka's producers. The leader serves all calls. Other nodes forward them, or if they cannot, refuse them with
+/// FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER.
 
 // DO NOT EDIT.
 // swift-format-ignore-file

@@ -8,8 +8,8 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// The transactions of Kafka's producers. Send all calls to the leader; other nodes refuse them with FAILED_PRECONDITION and an ErrorInfo of
-/// reason NOT_LEADER.
+/// The transactions of Kafka's producers. The leader serves all calls. Other nodes forward them, or if they cannot, refuse them with
+/// FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER.
 
 package import SwiftProtobuf
 

@@ -50,7 +50,8 @@ final class CallRelay: Sendable {
 
   func makeHandler(_ call: RPCCall) -> any RPCCallHandler {
     let handler = RelayingHandler(call, self)
-    let stream = RelayedStream(call.context, span: call.span, to: handler, self)
+    let stream = RelayedStream(
+      call.context, span: call.span, to: handler, on: events.target, maximumBufferedBytes: maximumBufferedBytes)
     handler.stream = stream
     events.post((stream, .opened), bytes: Self.callBytes)
     return handler
@@ -151,4 +152,8 @@ final class RelayingHandler: RPCCallHandler, @unchecked Sendable {  // Only the 
   private func post(_ event: CallRelay.Event, bytes: Int = 0) {
     if let stream { relay.events.post((stream, event), bytes: bytes) }
   }
+}
+
+extension RelayingHandler: RelayCounterpart {
+  func take(_ action: CallRelay.Action) { relay.actions.post((self, action)) }
 }

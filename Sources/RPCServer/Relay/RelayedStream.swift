@@ -1,13 +1,20 @@
 import NIOCore
 import Tracing
 
+/// Takes the actions of a ``RelayedStream``, on the handlers' event loop.
+protocol RelayCounterpart: AnyObject {
+  func take(_ action: CallRelay.Action)
+}
+
 /// Stands in for the HTTP/2 stream of a call; see ``CallRelay``. Confined to the handlers' event loop; the other loop only holds it as an
 /// address.
 final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handlers' loop touches its state.
   private let context: RPCCallContext
   private let span: (any Span)?
-  private let counterpart: RelayingHandler
-  private let relay: CallRelay
+  private let counterpart: any RelayCounterpart
+  private let eventLoop: any EventLoop
+  /// The most bytes that the handler may send to a call that is not writable.
+  private let maximumBufferedBytes: Int
   private var call: RPCCall?
   private var handler: (any RPCCallHandler)?
   private(set) var isEnded = false
@@ -23,8 +30,15 @@ final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handle
   private var uncreditedBytes = 0
   private(set) var bufferedBytes = 0
 
-  init(_ context: RPCCallContext, span: (any Span)?, to counterpart: RelayingHandler, _ relay: CallRelay) {
-    (self.context, self.span, self.counterpart, self.relay) = (context, span, counterpart, relay)
+  init(
+    _ context: RPCCallContext, span: (any Span)?, to counterpart: any RelayCounterpart, on eventLoop: any EventLoop,
+    maximumBufferedBytes: Int
+  ) {
+    self.context = context
+    self.span = span
+    self.counterpart = counterpart
+    self.eventLoop = eventLoop
+    self.maximumBufferedBytes = maximumBufferedBytes
   }
 
   // MARK: What the connection says
@@ -33,7 +47,7 @@ final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handle
     guard !isEnded else { return }
     switch event {
     case .opened:
-      let call = RPCCall(context: context, span: span, eventLoop: relay.events.target, stream: self)
+      let call = RPCCall(context: context, span: span, eventLoop: eventLoop, stream: self)
       self.call = call
       let handler = context.method.makeHandler(call)
       if !isEnded { self.handler = handler }
@@ -93,7 +107,7 @@ final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handle
   func sendInitialMetadata(_ metadata: RPCMetadata) { post(.metadata(metadata)) }
 
   func send(_ message: ByteBuffer) {
-    guard bufferedBytes <= relay.maximumBufferedBytes else {
+    guard bufferedBytes <= maximumBufferedBytes else {
       let status = RPCStatus(.resourceExhausted, "\(bufferedBytes) bytes are waiting for a client that does not read")
       post(.finish(status, trailers: nil))
       return handle(.cancelled(.failed(status)))
@@ -135,6 +149,6 @@ final class RelayedStream: CallStream, @unchecked Sendable {  // Only the handle
   func log(_ message: String) { post(.log(message)) }
 
   private func post(_ action: CallRelay.Action) {
-    if !isEnded { relay.actions.post((counterpart, action)) }
+    if !isEnded { counterpart.take(action) }
   }
 }

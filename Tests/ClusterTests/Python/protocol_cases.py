@@ -541,7 +541,8 @@ def run(start, certificates):
 
     for cases in (appends, reads, offsets, names, sizes, producers, transactions, topics, groups):
         section(cases, leader)
-    second = start(2, "--start-join-addrs", f"{plain.host}:8401", *maxima)
+    # The recorded refusals are those that a follower still gives with this flag. test_one_address.py has the default.
+    second = start(2, "--no-forwarding", "--start-join-addrs", f"{plain.host}:8401", *maxima)
     section(first_use, Client(dev))
     section(version_1, Client(old))
     for cases in (rules, limits):

@@ -433,7 +433,7 @@ class WithOtherFeatures(Case):
         self.assertEqual(values(queue.take(2)), [1, 2])
 
     def test_a_new_leader_delivers_the_unfinished_records_and_refuses_old_receipts(self):
-        self.node = first = self.enterContext(Node(PROGRAMS, "--election-timeout=10s"))
+        self.node = first = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--no-forwarding"))
         second = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--node-name=n2", "--io-threads=1",
                                         "--start-join-addrs", first.addresses["gossip_addr"], bootstrap=False))
         queue, results = self.queue("a", "b"), self.topic()

@@ -31,7 +31,8 @@ extension ReplicationTests {
     private func expectRedirection(_ cluster: LogdCluster, _ leader: ClusterNode) async throws {
       let follower = cluster.others(than: leader)[0]
       let request = ["-sS", "--max-time", "60", "-w", "%{http_code}", "-d", #"{"record":{"value":"aGVsbG8K"}}"#]
-      let refused = try await run("/usr/bin/curl", request + ["http://\(follower.httpAddress)"])
+      let refused = try await run(
+        "/usr/bin/curl", request + ["-H", "ProgLog-Forward: false", "http://\(follower.httpAddress)"])
       #expect(refused.output.hasSuffix("421"), "\(refused.output)")
       #expect(refused.output.contains("\"id\":\"\(leader.name)\""), "\(refused.output)")
       #expect(refused.output.contains("\"rpc_addr\":\"\(leader.rpcAddress)\""), "\(refused.output)")

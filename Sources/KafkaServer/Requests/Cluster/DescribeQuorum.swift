@@ -16,7 +16,8 @@ extension KafkaHandlers {
       let (status, cluster) = (broker.cluster.nodeStatus, cluster(for: call))
       var quorum = DescribeQuorumRequest.PartitionResult()
       if unconfirmed == nil, status.raft.role.role == .leader {
-        quorum = cluster.quorum(status)
+        // The quorum has all members, also for a client that sees one broker.
+        quorum = addresses.cluster(status, outside: nil).quorum(status)
       } else {
         quorum.refuse(KafkaFailure(.notLeaderOrFollower, "only the leader knows how far the members are"))
       }

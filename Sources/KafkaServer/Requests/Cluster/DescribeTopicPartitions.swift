@@ -13,7 +13,7 @@ extension KafkaHandlers {
 
   func describeTopicPartitions(_ request: DescribeTopicPartitionsRequest, _ call: KafkaCall) {
     // Topics and partitions may have been added or deleted a moment ago.
-    broker.catalog.confirmEnd { [self] unconfirmed in
+    confirmEnd(for: call) { [self] unconfirmed in
       whenLed(call) { [self] in
         // The answer has no error of its own, and an empty list would say that there are no topics.
         guard broker.catalog.table != nil else { return sendAway(call) }

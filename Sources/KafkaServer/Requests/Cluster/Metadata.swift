@@ -13,7 +13,7 @@ extension KafkaHandlers {
     guard !hasLostLeader else { return refuse() }
     guard request.topics?.isEmpty != true else { return answer(request, call, isSure: false) }
     // Topics and partitions may have been added or deleted a moment ago.
-    broker.catalog.confirmEnd { unconfirmed in
+    confirmEnd(for: call) { unconfirmed in
       let wanted = unconfirmed == nil && request.createsTopics ? request.topics?.compactMap(\.name) : nil
       self.createMissing(wanted ?? [], call) {
         self.whenLed(call, orElse: refuse) {
@@ -57,7 +57,7 @@ extension KafkaHandlers {
     call.work.compactMap(names) { [self] name in
       broker.catalog.lookUp(name) == nil ? name : nil
     } then: { missing in
-      call.inTurn(missing) { (name, done: @escaping (()) -> Void) in
+      call.inRounds(missing, atOnce: TopicAutoCreator.maximumCalls) { (name, done: @escaping (()) -> Void) in
         guard let name = self.creatable(name, call) else { return done(()) }
         autoCreator.create(name, for: call.caller) { done(()) }
       } then: { _ in

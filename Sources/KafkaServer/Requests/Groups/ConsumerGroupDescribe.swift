@@ -5,7 +5,7 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func describeConsumerGroups(_ request: ConsumerGroupDescribeRequest, _ call: KafkaCall) {
-    broker.groups.administer(for: call.caller) { admin in
+    readGroups(for: call) { admin in
       call.mapDistinct(request.groups, by: { ExactText($0.value) }, rows: { 1 + $0.members.count }) {
         name -> ConsumerGroupDescribeRequest.Group in
         var result = ConsumerGroupDescribeRequest.Group.with { $0.name = name.value }

@@ -6,7 +6,7 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func describeGroups(_ request: DescribeGroupsRequest, _ call: KafkaCall) {
-    broker.groups.administer(for: call.caller) { admin in
+    readGroups(for: call) { admin in
       call.mapDistinct(request.groups, by: { ExactText($0.value) }, rows: { 1 + $0.members.count }) {
         name -> DescribeGroupsRequest.Group in
         var result = DescribeGroupsRequest.Group.with { $0.name = name.value }

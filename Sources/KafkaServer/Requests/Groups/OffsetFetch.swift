@@ -16,7 +16,7 @@ extension KafkaHandlers {
   }
 
   func fetchOffsets(_ request: OffsetFetchRequest, _ call: KafkaCall) {
-    broker.groups.administer(for: call.caller) { admin in
+    readGroups(for: call) { admin in
       call.mapDistinct(request.groups, by: { ExactText($0.name) }) { group in
         let offsets = Result { () throws(BrokerError) in
           let offsets = try admin.offsets(of: group.name, requiresStable: request.requiresStable)

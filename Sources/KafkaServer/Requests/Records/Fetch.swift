@@ -9,6 +9,10 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func fetch(_ request: FetchRequest, _ call: KafkaCall) {
+    awaitAcknowledged(request, call) { if !call.isEnded { self.admit(request, call) } }
+  }
+
+  private func admit(_ request: FetchRequest, _ call: KafkaCall) {
     switch fetchSessions.value.admit(request, call) {
     case .refused(let error): call.answer(FetchRequest.self, .with { $0.error = error })
     case .sessionless: awaitTopics(request, call, turn: nil)
@@ -63,13 +67,7 @@ extension KafkaHandlers {
     _ request: FetchRequest, _ sources: [FetchCall.Source], _ call: KafkaCall, _ turn: FetchSession.Turn?
   ) {
     let fetch = FetchCall(request, sources, turn, handlers: self, call)
-    guard mayReadFromFollower(request, call) else { return fetch.start() }
-    let factors = request.topics.map { broker.catalog.lookUp($0.name)?.settings.listedReplicas }
-    let factor = (factors + [turn?.session.replicationFactor]).compactMap(\.self).min()
-    turn?.session.replicationFactor = factor
-    let nearest = cluster(for: call).nearest(
-      to: request.rack, turn: call.session.number, factor: factor, lagging: leaderWatch.value.followerLag.lagging)
-    if let nearest { fetch.send(to: nearest) } else { fetch.start() }
+    if let follower = follower(for: request, call, turn?.session) { fetch.send(to: follower) } else { fetch.start() }
   }
 
   /// The most bytes of records for an answer with these topics.
@@ -117,9 +115,4 @@ extension KafkaHandlers {
 
   /// No new records would come, and only an error makes such a consumer look for the leader.
   private func isCutOff(_ call: KafkaCall) -> Bool { !call.session.workarounds.closesWithoutLeader && hasLostLeader }
-
-  /// By default a consumer without a rack stays: some clients ignore being sent on, and those that stop at the end expect the leader's.
-  func mayReadFromFollower(_ request: FetchRequest, _ call: KafkaCall) -> Bool {
-    !request.rack.isEmpty || (followerReads && call.header.version >= FetchRequest.firstVersionWithRack)
-  }
 }

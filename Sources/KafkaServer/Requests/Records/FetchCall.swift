@@ -94,6 +94,7 @@ final class FetchCall {
         if let reason { sessionFailure = KafkaFailure(reason) }
         wake()
       }
+      if call.isDraining { plan.expire() }
       if request.maximumWaitMilliseconds > 0 {
         timer = call.eventLoop.assumeIsolated().scheduleTask(
           in: .milliseconds(Int64(request.maximumWaitMilliseconds))
@@ -427,6 +428,7 @@ final class FetchCall {
         pause.extend(to: Pause(min(wait, UsageMeter.longestWait), to: .consume, topic: topic.name, by: call.caller))
       }
       for index in sources.indices { sources[index].partition?.countDelivered(plan.partitions[index].batches) }
+      handlers.noteServed(plan.bytes, to: call)
       response.throttleMilliseconds = pause?.milliseconds ?? 0
       if isWide { later { [response, pause] in self.send(response, pause) } } else { send(response, pause) }
     }

@@ -9,7 +9,7 @@ import ReplicaInterface
 extension KafkaHandlers {
   func listOffsets(_ request: ListOffsetsRequest, _ call: KafkaCall) {
     // Make sure that all earlier acknowledged writes are visible, in all partitions.
-    broker.catalog.confirmEnd { [self] unconfirmed in
+    confirmEnd(for: call) { [self] unconfirmed in
       call.work.compute(rows: request.topics.partitionCount()) { [isStrict] in
         var request = request
         var repeated: Set<PartitionName> = []

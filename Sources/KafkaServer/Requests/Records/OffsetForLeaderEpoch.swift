@@ -8,7 +8,7 @@ import ReplicaInterface
 extension KafkaHandlers {
   /// No leader takes back what consumers have read, but a restore from a backup does. They notice when their epoch ends before their position.
   func findEpochEnds(_ request: OffsetForLeaderEpochRequest, _ call: KafkaCall) {
-    broker.catalog.confirmEnd { [self] unconfirmed in
+    confirmEnd(for: call) { [self] unconfirmed in
       let term = cluster(for: call).term
       call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
         [self] wanted, done in

@@ -8,7 +8,7 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func describeConfigs(_ request: DescribeConfigsRequest, _ call: KafkaCall) {
-    broker.catalog.confirmEnd { [self] _ in
+    confirmEnd(for: call) { [self] _ in
       let catalog = broker.catalog.view
       call.mapDistinct(request.resources, by: \.resource, rows: { max(1, $0.configs.count) }) {
         [self] wanted -> DescribeConfigsRequest.Result in

@@ -14,7 +14,7 @@ extension KafkaHandlers {
   /// version is raised.
   var isStrict: Bool { servesKafka4 }
 
-  /// Performs one operation after the other, so that each is judged by what came of those before it.
+  /// Performs one operation after the other, so that each is judged with those before it.
   func carryOut<Wanted>(
     _ wanted: [Wanted], _ call: KafkaCall, onlyChecks: Bool,
     operation: @escaping (Wanted) throws(KafkaFailure) -> TopicOperation, completion: @escaping ([Outcome]) -> Void
@@ -36,8 +36,10 @@ extension KafkaHandlers {
       if let unconfirmed {
         return completion(wanted.map { _ in .failure(KafkaFailure(.notController, unconfirmed.description)) })
       }
-      call.inTurn(
-        wanted, { wanted, done in do throws(KafkaFailure) { try step(wanted, done) } catch { done(.failure(error)) } },
+      // A request that may name a topic twice needs the outcome of each change before the next.
+      call.inRounds(
+        wanted, atOnce: self.isStrict ? KafkaCall.changesAtOnce : 1,
+        { wanted, done in do throws(KafkaFailure) { try step(wanted, done) } catch { done(.failure(error)) } },
         then: completion)
     }
   }

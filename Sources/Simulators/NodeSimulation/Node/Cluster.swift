@@ -50,6 +50,7 @@ final class Cluster {
   let nodes: [Node]
   let peers: PeerNetwork
   let clients: ClientNetwork
+  let balancedCalls = BalancedCalls()
   /// Runs on the loop of each new server, before its first event.
   var onStart: ((Node, Server) -> Void)?
   var onExit: ((Node) -> Void)?
@@ -90,7 +91,9 @@ final class Cluster {
       try process.loop.enter {
         let server = try Server(
           host: node.host, process: process, log: log, settings: settings, peers: peers,
-          forwarder: SimulatedForwarder(self, host: node.host, process: process), logger: logger(for: node, process))
+          forwarder: SimulatedForwarder(self, host: node.host, process: process),
+          dialer: SimulatedDialer(self, host: node.host, process: process), calls: balancedCalls,
+          logger: logger(for: node, process))
         node.server = server
         node.lives += 1
         node.startedAt = scheduler.now

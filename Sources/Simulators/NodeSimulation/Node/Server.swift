@@ -3,6 +3,7 @@ import Basics
 import Broker
 import Certificates
 import CommitLog
+import Forwarding
 import KafkaServer
 import LogFormat
 import Logging
@@ -35,6 +36,8 @@ final class Server {
   let replica: Replica
   let broker: Broker
   let logger: Logger
+  let callForwarder: NIOLoopBound<Forwarder>
+  private let forwardingServer: NIOLoopBound<ForwardingServer>
   private let connections: NIOLoopBound<KafkaConnections>
   private let handlers: KafkaHandlers
   private let scheduler: FairScheduler
@@ -47,7 +50,7 @@ final class Server {
   /// Call it on the process's loop.
   init(
     host: Int, process: SimulatedProcess, log: Log, settings: NodeSettings, peers: PeerNetwork,
-    forwarder: any KafkaForwarder, logger: Logger
+    forwarder: any KafkaForwarder, dialer: any LeaderDialer, calls: BalancedCalls, logger: Logger
   ) throws {
     var configuration = Replica.Configuration(
       maximumRecordBytes: 2048, raft: settings.raft,
@@ -75,6 +78,12 @@ final class Server {
       log: replica, cluster: replica, gate: gate, scheduler: scheduler, groupTiming: NodeSettings.groupTiming,
       logger: logger)
     staleRights = PlantedNodeFault.rightsOfLogin.isPlanted ? StaleRights(gate, of: replica) : nil
+    callForwarder = NIOLoopBound(
+      Forwarder(
+        broker: broker, dialer: dialer, electionTimeout: TimeAmount(settings.raft.electionTimeout), logger: logger),
+      eventLoop: process.loop)
+    forwardingServer = NIOLoopBound(ForwardingServer(broker: broker, logger: logger), eventLoop: process.loop)
+    forwardingServer.value.services[.grpc] = { [broker] in calls.serve($0, with: broker) }
     let addresses = KafkaAddresses()
     addresses.listen(at: HostPort(host: Self.name(of: host), port: 9092), rack: nil)
     addresses.update((0..<settings.nodes).map { (Self.name(of: $0), ["kafka": Self.kafkaAddress(of: $0)]) })
@@ -103,6 +112,11 @@ final class Server {
     guard !isStopping else { return false }
     let lease = keeper.admit(channel, on: .kafka)
     return (try? connections.value.accept(channel, lease: lease, scheduler: scheduler) { principal }) != nil
+  }
+
+  /// Takes the connection over which another member forwards calls. Returns false if that has closed already.
+  func acceptMember(_ channel: any Channel) -> Bool {
+    (try? forwardingServer.value.accept(channel, isCertified: { _ in true }, onGreeted: { _ in })) != nil
   }
 
   /// The principal that TLS would find in a client's certificate.
@@ -138,7 +152,7 @@ final class Server {
         if case .failure(let error) = result { exited(error) } else { exited(nil) }
       }
     }
-    process.spawn { [replica, connections, tasks] in
+    process.spawn { [replica, connections, callForwarder, forwardingServer, tasks] in
       func end(_ stage: Stage) async {
         for (end, task) in tasks where end == stage { task.cancel() }
         for (end, task) in tasks where end == stage { await task.value }
@@ -147,6 +161,10 @@ final class Server {
         await end(.beforeHandOver)
         await replica.handOver(within: Self.handoverTimeout)
         try await loop.flatSubmit { connections.value.drain(within: Self.drainTimeout) }.get()
+        try await loop.submit {
+          callForwarder.value.stop()
+          forwardingServer.value.stop()
+        }.get()
         await end(.beforeLogCloses)
         try await replica.shutDown()
         done.succeed()

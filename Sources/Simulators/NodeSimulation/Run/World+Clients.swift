@@ -56,6 +56,20 @@ extension World: ClientWorld {
     cluster.clients.call(node.server, at: node.host, request, completion: completion)
   }
 
+  func callAnyMember<Answer>(
+    _ address: String, as user: String?, _ request: @escaping (Broker, Caller, @escaping (Answer) -> Void) -> Void,
+    completion: @escaping (Answer?) -> Void
+  ) {
+    let server = node(at: address).server
+    call(address) { [calls = cluster.balancedCalls] (_, _, answer: @escaping (Answer?) -> Void) in
+      guard let server else { return answer(nil) }
+      calls.call(
+        at: server, as: Caller(identity: server.principal(user)?.identity, address: nil), request, completion: answer)
+    } completion: {
+      completion($0.flatMap { $0 })
+    }
+  }
+
   private func node(at address: String) -> Node {
     let host = bootstrapServers.firstIndex(of: address)
     if host == nil { fail("metadata names the nodes", "a client was sent to \(address)") }

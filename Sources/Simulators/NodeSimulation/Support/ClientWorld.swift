@@ -54,6 +54,13 @@ protocol ClientWorld: AnyObject {
     _ address: String, _ request: @escaping (Broker, Caller, @escaping (Answer) -> Void) -> Void,
     completion: @escaping (Answer?) -> Void)
 
+  /// Does the same for a call that needs the leader, which any other member forwards.
+  ///
+  /// - Parameter user: nil: an administrator.
+  func callAnyMember<Answer>(
+    _ address: String, as user: String?, _ request: @escaping (Broker, Caller, @escaping (Answer) -> Void) -> Void,
+    completion: @escaping (Answer?) -> Void)
+
   /// Adds a line to the transcript, if there is one.
   func note(_ text: @autoclosure () -> String)
   /// Counts that the run has reached a situation, so that tests can require it.

@@ -119,7 +119,7 @@ final class BrokerConnection {
 }
 
 extension KafkaRequest {
-  fileprivate func frame(_ header: RequestHeader) -> ByteBuffer {
+  func frame(_ header: RequestHeader) -> ByteBuffer {
     var frame = ByteBuffer()
     do throws(MalformedFields) {
       let body = try header.encode(self, for: Self.api)
@@ -129,7 +129,7 @@ extension KafkaRequest {
     return frame
   }
 
-  fileprivate static func decodeResponse(_ bytes: ByteBuffer, _ version: Int16) throws(MalformedFields) -> Response {
+  static func decodeResponse(_ bytes: ByteBuffer, _ version: Int16) throws(MalformedFields) -> Response {
     var reader = FieldReader(bytes, version: version, isFlexible: api.isFlexible(version))
     if reader.isFlexible, api != .apiVersions { try reader.codeTags() }
     var response = Response()

@@ -1,0 +1,73 @@
+import Authorization
+import Broker
+import Certificates
+import HTTPTypes
+package import Hummingbird
+import Logging
+import NIOCore
+import Transport
+
+/// A request to the HTTP API, with the way that it came.
+package struct APIRequestContext: RequestContext {
+  enum Origin {
+    case client(any Channel)
+    /// Another member has forwarded it. `departure` succeeds if the caller leaves.
+    case member(Caller, departure: EventLoopFuture<Void>)
+  }
+
+  private struct ForwardedSource: RequestContextSource {
+    let logger: Logger
+  }
+
+  package var coreContext: CoreRequestContextStorage
+  let origin: Origin
+  /// The user of the request's token.
+  var login: (identity: Identity, end: NIODeadline)?
+
+  package init(source: ApplicationRequestContextSource) {
+    coreContext = CoreRequestContextStorage(source: source)
+    origin = .client(source.channel)
+  }
+
+  init(forwardedFor caller: Caller, departure: EventLoopFuture<Void>, logger: Logger) {
+    coreContext = CoreRequestContextStorage(source: ForwardedSource(logger: logger))
+    origin = .member(caller, departure: departure)
+  }
+
+  /// The client's own connection; nil for a forwarded request.
+  var channel: (any Channel)? { if case .client(let channel) = origin { channel } else { nil } }
+
+  /// Returns the connection of a request that reads records.
+  func readerChannel() throws(Refusal) -> any Channel {
+    guard let channel else { throw Refusal(.badRequest, "reads are not forwarded: every member serves them itself") }
+    return channel
+  }
+
+  /// Runs `action`, on any thread, when the caller leaves or has left.
+  func whenCallerLeaves(_ action: @escaping @Sendable () -> Void) {
+    switch origin {
+    case .client(let channel): channel.whenClientLeaves(action)
+    case .member(_, let departure): departure.whenSuccess(action)
+    }
+  }
+
+  /// nil: the connection has closed, or is another member's.
+  var lease: ConnectionLease? {
+    get async {
+      guard let channel else { return nil }
+      return try? await channel.eventLoop.submit {
+        try channel.pipeline.syncOperations.handler(type: LeaseHandler.self).lease
+      }.get()
+    }
+  }
+
+  var certificate: CertificateIdentity? {
+    get async {
+      guard let channel else { return nil }
+      // The connection is there as long as its request; without its handler there is nobody to be known.
+      return try? await channel.eventLoop.submit {
+        try channel.pipeline.syncOperations.handler(type: PeerAdmissionHandler.self).identity
+      }.get()
+    }
+  }
+}
