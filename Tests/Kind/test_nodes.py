@@ -136,6 +136,37 @@ def test_servers_spread_without_zones(log):
     assert len(set(log.nodes().values())) == 3
 
 
+def test_one_address(log):
+    host = log.brokers.partition(":")[0]
+    external = dict(oneAddress=True, bootstrapHost=host)
+    log.patch(service=dict(type="NodePort"), kafka=dict(external=external))
+    eventually("one address is published", lambda: log.status() and "," not in log.brokers)
+    log.settles()
+
+    def has_one_broker():
+        return " 1 brokers:" in log.kcat("-L", check=False).stdout
+
+    eventually("every connection shows one broker", lambda: all(has_one_broker() for _ in range(12)))
+    port = next(port["nodePort"] for port in get("service", "log")["spec"]["ports"] if port["name"] == "http")
+    authority, certificate, key = log.files("log-user-alice")
+    request = [f"https://{host}:{port}/topics/orders", "-d", '{"record": {"value": "eA=="}}']
+    answers = [
+        run("curl", "-sif", "-m", "20", "--cacert", authority, "--cert", certificate, "--key", key, *request).stdout
+        for _ in range(30)
+    ]
+    assert any("proglog-leader" in answer for answer in answers)
+    producer = Producer(log, time.time_ns())
+    producer.start()
+    pod, _ = log.leader()
+    kubectl("delete", "pod", pod)
+    eventually("another server leads", lambda: log.status().get("leader") not in (None, pod))
+    log.settles()
+    producer.verify()
+    log.patch(service=dict(type="ClusterIP"), kafka=dict(external=None))
+    eventually("each broker is published again", lambda: log.status() and "," in log.brokers)
+    log.settles()
+
+
 def test_failing_sidecar(log, producer):
     pod, node = log.leader()
     on_node(node, f"rm {READY_FILE}")

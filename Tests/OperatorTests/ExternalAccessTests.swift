@@ -141,7 +141,27 @@ struct EditedReports: MemberClient {
     #expect(file("kafka-addresses.yaml").contains(#"log-1: "192.0.2.1:30012""#))
   }
 
+  @Test func `With one address every pod is advertised at the bootstrap address, and an older server is reported`()
+    async throws
+  {
+    let external: JSONValue = ["oneAddress": true, "bootstrapHost": "kafka.example.com", "bootstrapPort": 443]
+    let members = EditedReports(servers: InMemoryServers(cluster)) {
+      $0.settings[Planner.oneAddressSetting] = "supported"
+    }
+    try await settle(external, ["replicas": 3], by: OperatorUnderTest(cluster, members: members))
+    for pod in ["log-0", "log-1", "log-2"] {
+      #expect(file("kafka-addresses.yaml").contains("\(pod): \"kafka.example.com:443\""))
+      #expect(try names(of: pod).contains("DNS:kafka.example.com"))
+    }
+    #expect(bootstrap == "kafka.example.com:443" && externalPort(of: "log") != nil)
+    #expect(cluster.condition("Degraded").status == "False")
+    try await settle(external, ["replicas": 3])
+    #expect(isDegraded("AddressInvalid", "cannot serve spec.kafka.external.oneAddress"))
+  }
+
   static let invalid: [(JSONValue, String)] = [
+    (spec(["oneAddress": true]), "bootstrapHost is missing"),
+    (spec(hosts.merging(["oneAddress": true])), "brokerHost has no effect with oneAddress"),
     (spec(["brokerHost": "{nodeId}.example.com"]), "brokerHost must be an IP address, or a host name"),
     (spec(["brokerPort": 1, "firstBrokerPort": 2]), "cannot be combined with brokerPort"),
     (spec(["bootstrapPort": 1]), "bootstrapHost is missing"),

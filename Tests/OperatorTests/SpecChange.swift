@@ -83,6 +83,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("externalKafka.brokerHost", restarts: false) { $0.externalKafka.brokerHost = "{pod}" },
     SpecChange("externalKafka.brokerPort", restarts: false) { $0.externalKafka.brokerPort = 443 },
     SpecChange("externalKafka.firstBrokerPort", restarts: false) { $0.externalKafka.firstBrokerPort = 9000 },
+    SpecChange("externalKafka.hasOneAddress", restarts: false) { $0.externalKafka.hasOneAddress = true },
     SpecChange("externalKafka.firstBrokerNodePort", restarts: false) { $0.externalKafka.firstBrokerNodePort = 30_000 },
     SpecChange("externalKafka.certificateSecret", restarts: true) { $0.externalKafka.certificateSecret = "public" },
     SpecChange("externalKafka.route", restarts: false) { $0.externalKafka.route = .ingress(className: "nginx") },

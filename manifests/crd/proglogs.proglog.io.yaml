@@ -1124,6 +1124,12 @@ spec:
                             has(self.bootstrapPort))
                           message: gateway, ingressClassName and bootstrapPort need bootstrapHost
                       properties:
+                        oneAddress:
+                          description: >-
+                            Clients use only the bootstrap address, and see one broker there. Any server passes their
+                            connections on to the leader, so pods need no outside addresses of their own. All such
+                            clients then read from the leader.
+                          type: boolean
                         bootstrapHost:
                           description: >-
                             The one host that clients start with. It must lead to port 9094 of the Service in front of

@@ -3,6 +3,8 @@ import KubernetesClient
 extension ProgLogSpec {
   /// `spec.kafka.external`: how Kafka's clients outside the cluster reach the servers.
   struct ExternalKafka: Sendable, Hashable {
+    /// Clients use only the bootstrap address, and servers pass their connections on to the leader.
+    var hasOneAddress = false
     var bootstrapHost: String?
     var bootstrapPort: Int64?
     /// The node port of the Service in front of all servers; nil: Kubernetes chooses.
@@ -55,6 +57,11 @@ extension ProgLogSpec.ExternalKafka {
     route = try Self.route(reader)
     routeAnnotations = try reader.annotations("routeAnnotations")
     networkPolicyPeers = try reader.passedOn("networkPolicyPeers", most: 64)
+    hasOneAddress = try reader.bool("oneAddress") ?? false
+    for name in ["brokerHost", "brokerPort", "firstBrokerPort", "firstBrokerNodePort"]
+    where hasOneAddress && reader.member(name) != nil {
+      throw reader.invalid(name, "has no effect with oneAddress: remove one of them")
+    }
     if brokerPort != nil, firstBrokerPort != nil {
       throw reader.invalid("firstBrokerPort", "cannot be combined with brokerPort: remove one of them")
     }
@@ -89,6 +96,11 @@ extension ProgLogSpec {
       ?? externalKafka.brokerHost.map { ExternalKafka.expand($0, log: log, ordinal: ordinal) }
   }
 
+  /// Whether the address of the client Service stands in for `bootstrapHost`. Certificates from elsewhere need not have it.
+  func isBootstrappedAtLoadBalancer(with mode: TLS.Mode) -> Bool {
+    service.type == .loadBalancer && mode != .secrets && externalKafka.certificateSecret == nil
+  }
+
   /// nil: Kubernetes chooses.
   func kafkaNodePort(_ ordinal: Int, log: String) -> Int64? {
     access.overrides[Names.pod(log, ordinal)]?.kafkaNodePort
@@ -107,10 +119,16 @@ extension ProgLogSpec {
     if externalKafka.networkPolicyPeers != nil, !networkPolicy.isEnabled {
       throw external.invalid("networkPolicyPeers", "has no effect while spec.networkPolicy.enabled is false")
     }
+    if externalKafka.hasOneAddress, externalKafka.bootstrapHost == nil, !isBootstrappedAtLoadBalancer(with: tls.mode) {
+      throw external.invalid(
+        "bootstrapHost",
+        "is missing, but required with oneAddress, unless spec.service.type is LoadBalancer and clients see the operator's certificates"
+      )
+    }
     try checkKafkaNodePorts(reader, log: log)
     guard externalKafka.route != nil else { return }
-    let hosts =
-      [("bootstrapHost", externalKafka.bootstrapHost)] + (0..<replicas).map { ("brokerHost", kafkaHost($0, log: log)) }
+    let brokers = externalKafka.hasOneAddress ? [] : (0..<replicas).map { ("brokerHost", kafkaHost($0, log: log)) }
+    let hosts = [("bootstrapHost", externalKafka.bootstrapHost)] + brokers
     var seen: Set<String> = []
     for (name, host) in hosts {
       guard let host else { throw external.invalid(name, "is missing, but required with gateway or ingressClassName") }

@@ -10,6 +10,7 @@ extension ObjectBuilder {
 
   /// nil while it is not known, and for a host that is not valid: logd refuses a whole file for one of those.
   func externalBroker(_ ordinal: Int) -> HostPort? {
+    guard !external.hasOneAddress else { return externalBootstrap }
     let observed = inputs.addresses[Names.pod(name, ordinal)]
     let ofService =
       spec.access.common.type == .nodePort
@@ -29,8 +30,7 @@ extension ObjectBuilder {
   /// One address in front of all servers; nil: there is none, and clients start with the brokers' addresses.
   var externalBootstrap: HostPort? {
     guard let host = external.bootstrapHost else {
-      // Certificates from elsewhere need not have the load balancer's address.
-      guard spec.service.type == .loadBalancer, inputs.tlsMode != .secrets, external.certificateSecret == nil,
+      guard spec.isBootstrappedAtLoadBalancer(with: inputs.tlsMode),
         let host = inputs.serviceHosts.first(where: { Self.canonical($0) != nil })
       else { return nil }
       return HostPort(host: host, port: Int(Port.kafkaExternal.number))

@@ -11,7 +11,7 @@ extension ObjectBuilder {
   func routes() -> [DesiredObject] {
     guard let route = spec.externalKafka.route, let type = inputs.routeType else { return [] }
     let bootstrap = (suffix: "bootstrap", host: spec.externalKafka.bootstrapHost, service: Names.clientService(name))
-    let brokers = inputs.ordinals.map {
+    let brokers = (spec.externalKafka.hasOneAddress ? 0..<0 : inputs.ordinals).map {
       (suffix: "\($0)", host: spec.kafkaHost($0, log: name), service: Names.podService(name, $0))
     }
     let defaults = route.kind == .ingress ? Self.passthroughAnnotations : [:]
