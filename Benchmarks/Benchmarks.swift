@@ -16,7 +16,7 @@ enum Benchmarks {
     EarlierReleaseBenchmark.self,
     ColdReadBenchmark.self, ManifestBenchmark.self,
     IOThreadsBenchmark.self, MergeBenchmark.self, ScrapeBenchmark.self, LargeStateBenchmark.self,
-    MirrorBenchmark.self, SteadyBenchmark.self,
+    MirrorBenchmark.self, SteadyBenchmark.self, NetworkBenchmark.self,
   ]
 
   static func main() async throws {
