@@ -157,6 +157,7 @@ GROUPS = {
     "all": {part.name for part in PARTS},
     "unit": {part.name for part in PARTS} - KUBERNETES - SCRIPTS,
     "programs": REAL_NODES | {"logctl", "manual"},
+    "clusters": {"clusters-1", "clusters-2"},
     "operator": {"operator-1", "operator-2"},
     "scripts": SCRIPTS,
     "kube": KUBERNETES,
