@@ -68,6 +68,10 @@ package final class TopicAutoCreator: Sendable {
       self.finish(name, error)
     }
     guard let leader, let remote = settings.remote else {
+      // Other creations may be under way, and count against the limits too.
+      do throws(BrokerError) { if let table = log.latestTopics { try operation.checkLimits(in: table, gate) } } catch {
+        return finish(error)
+      }
       return log.submit(.topic(operation.change)) { result in
         if case .failure(let failure) = result { finish(BrokerError(failure)) } else { finish(nil) }
       }
