@@ -90,7 +90,7 @@ package nonisolated struct Log_V1_ProduceRequest: Sendable {
   /// Appended as one batch: all or nothing, at consecutive offsets.
   package var records: [Log_V1_Record] = []
 
-  /// One batch as described in docs/formats.md, of kind 0, compressed or not. It is checked and then stored byte for byte, except
+  /// One batch as described in docs/internals/formats.md, of kind 0, compressed or not. It is checked and then stored byte for byte, except
   /// for index, term, base offset and append time, which the server sets.
   package var batch: Data = Data()
 

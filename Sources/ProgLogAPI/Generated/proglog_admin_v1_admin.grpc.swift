@@ -1,6 +1,6 @@
 /// Administration of a cluster: its members and its leader. The leader serves changes. Other nodes forward them, or if they cannot,
 /// refuse them with FAILED_PRECONDITION and an ErrorInfo of reason NOT_LEADER, whose metadata names the leader (leader_id,
-/// leader_rpc_addr), if known. Changes that would break the quorum are refused too; docs/api.md lists the reasons.
+/// leader_rpc_addr), if known. Changes that would break the quorum are refused too; docs/reference/api.md lists the reasons.
 
 // DO NOT EDIT.
 // swift-format-ignore-file

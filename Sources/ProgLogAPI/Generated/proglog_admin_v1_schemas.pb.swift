@@ -9,7 +9,7 @@
 //   https://github.com/apple/swift-protobuf/
 
 /// The schema registry, for programs that have a connection to the cluster already. These methods carry the requests of Confluent's
-/// API, as docs/schemas.md lists them, and work whether or not the registry's own port is open. Needs cluster version 5.
+/// API, as docs/using/schemas.md lists them, and work whether or not the registry's own port is open. Needs cluster version 5.
 
 #if canImport(FoundationEssentials)
 package import FoundationEssentials
