@@ -1,4 +1,5 @@
 import LogFormat
+import NIOCore
 import ReplicatedState
 import Testing
 
@@ -51,6 +52,14 @@ import Testing
       reads += 1
     }
     #expect(plan.bytes == 900 && reads == 6)
+  }
+
+  @Test(arguments: [(499, 500, false), (500, 500, true), (99, 0, false), (100, 0, true)] as [(Int64, Int64, Bool)])
+  func `A slow disk shortens an answer, but never empties it`(elapsed: Int64, wait: Int64, isOverdue: Bool) {
+    var plan = plan(2)
+    #expect(!plan.isOverdue(after: .milliseconds(elapsed), maximumWait: .milliseconds(wait)))
+    plan.add([("", 1, Offset(1))])
+    #expect(plan.isOverdue(after: .milliseconds(elapsed), maximumWait: .milliseconds(wait)) == isOverdue)
   }
 
   @Test func `One batch is given however small the limits are, and only one`() {

@@ -79,6 +79,10 @@ struct NodeSimulationTests {
   @Test(arguments: [118_778_465_473_758, 118_778_465_474_051] as [UInt64])
   func aLeaderDiesAroundItsAnswer(seed: UInt64) throws { _ = try World.run(RunPlan(seed: seed)) }
 
+  @Test func `A consumer of several partitions goes on at a follower with a slow disk`() throws {
+    _ = try World.run(RunPlan(seed: 55_899_346_197_912))
+  }
+
   @Test("a full table of producers breaks no promise")
   func fullProducerTable() async throws {
     try await SoundRun.meet(

@@ -232,6 +232,11 @@ final class FetchCall {
         guard let partition = sources[index].partition else { preconditionFailure("partition \(index) cannot be read") }
         let next = plan.partitions[index].next
         let cached = partition.readCached(from: next, maximumBytes: maximumBytes)
+        if cached == nil, isOverdue {
+          plan.postpone(index)
+          plan.expire()
+          continue
+        }
         if cached == nil, backlog.postponeIfBusy(partition, index: index, at: next) {
           plan.postpone(index)
           continue
@@ -257,6 +262,11 @@ final class FetchCall {
         }
       }
     }
+  }
+
+  private var isOverdue: Bool {
+    plan.isOverdue(
+      after: handlers.environment.now - call.began, maximumWait: .milliseconds(Int64(request.maximumWaitMilliseconds)))
   }
 
   private func add(_ batches: [StoredRecords]) {

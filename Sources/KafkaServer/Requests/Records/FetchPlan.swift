@@ -1,4 +1,5 @@
 import LogFormat
+import NIOCore
 
 /// Tracks the batches that a Fetch request has got from its partitions, and decides what to read next. It is a value:
 /// the shell reads and waits.
@@ -40,6 +41,9 @@ struct FetchPlan<Batch> {
   /// be one of every further partition.
   private static var maximumMisfits: Int { 3 }
 
+  /// A request may read the disk for this long even if it does not want to wait, so that an answer is worth its round trip.
+  private static var leastReadingTime: TimeAmount { .milliseconds(100) }
+
   private var limits: Limits
   private(set) var partitions: [Partition]
   private(set) var bytes = 0
@@ -80,6 +84,12 @@ struct FetchPlan<Batch> {
     guard expectsMore || !open.isEmpty else { return .answer }
     turn = 0
     return .wait(open.filter { !partitions[$0].isPostponed })
+  }
+
+  /// Whether the answer goes out without further reads of the disk. With many partitions on a slow disk, the client would otherwise
+  /// give up first, repeat the request, and never get a record.
+  func isOverdue(after elapsed: TimeAmount, maximumWait: TimeAmount) -> Bool {
+    bytes > 0 && elapsed >= max(maximumWait, Self.leastReadingTime)
   }
 
   /// Takes what was read for the last step, as far as the limits allow.
