@@ -16,6 +16,8 @@ package protocol TableCommand: Sendable {
   /// The size of the records that the command appends; nil if it is no such command. As other records, they count against the
   /// bound on uncommitted bytes, and are acknowledged when they are committed.
   var recordBytes: Int? { get }
+  /// The size of the clients' data in the command; nil if it has none. Such data must not take the space that merges need.
+  var clientBytes: Int? { get }
   var spacePriority: SpacePriority { get }
 }
 
@@ -24,6 +26,7 @@ extension TableCommand {
   package var isAllowedOnFullDisk: Bool { false }
   package var writesGroupOffsets: Bool { false }
   package var recordBytes: Int? { nil }
+  package var clientBytes: Int? { recordBytes }
   package var spacePriority: SpacePriority { .producer }
 }
 

@@ -16,7 +16,7 @@ extension Replica {
         return completion(.failure(.notWritten(error)))
       }
     }
-    if case .table(let command) = command, let bytes = command.recordBytes, refusalToProduce == nil,
+    if case .table(let command) = command, let bytes = command.clientBytes, refusalToProduce == nil,
       let overload = overload(adding: bytes, as: command.spacePriority)
     {
       return completion(.failure(.notWritten(overload)))

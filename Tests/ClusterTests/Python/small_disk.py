@@ -39,3 +39,10 @@ def small_btrfs() -> Iterator[pathlib.Path]:
         subprocess.run(["mkfs.btrfs", "--quiet", outer / "image"], check=True)
         subprocess.run(["mount", "--mkdir", "-o", "loop", outer / "image", outer / "btrfs"], check=True)
         yield outer / "btrfs"
+
+
+def fill_nearly(disk: pathlib.Path) -> None:
+    """Writes in small steps, because a server may take or release space meanwhile."""
+    with (disk / "filler").open("wb", buffering=0) as filler:
+        while shutil.disk_usage(disk).free > 64 << 10:
+            filler.write(bytes(16 << 10))

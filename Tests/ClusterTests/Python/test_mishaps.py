@@ -13,11 +13,11 @@ import unittest
 
 import confluent_kafka
 
-from cluster import NEWEST_VERSION, SMALL_FILES, TIMEOUT, Logd, Program, eventually
+from cluster import SMALL_FILES, TIMEOUT, Logd, Program, eventually
 from kafka_cluster import USUAL_PORTS, count_voters, loopback_address
 from kafka_support import HOSTS, logctl, new_topic, settings, values, write
 from programs import LOGCTL, LOGD
-from small_disk import small_btrfs, small_disk
+from small_disk import fill_nearly, small_btrfs, small_disk
 
 DAY = 86_400
 SMALL_SEGMENTS = (
@@ -31,7 +31,7 @@ SMALL_SEGMENTS = (
 class Case(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.environment = dict(NEWEST_VERSION)
+        self.environment = {}
         self.nodes = []
         self.addCleanup(HOSTS.clear)
 
@@ -295,7 +295,7 @@ class FullDisks(Case):
         leader, _, _ = self.form(*SMALL_SEGMENTS, data={name: disk / name for name in "bc"})
         write(new_topic(), ["x" * 1000] * 200, batch_size=8000)
         self.lead(leader)
-        (disk / "filler").write_bytes(bytes(shutil.disk_usage(disk).free - (64 << 10)))
+        fill_nearly(disk)
         self.await_problem(leader, "b and c have no room")
 
     def test_a_restore_says_that_its_disk_is_full(self):

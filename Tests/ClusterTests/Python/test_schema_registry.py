@@ -22,13 +22,15 @@ import confluent_kafka
 
 import rights_support
 import test_mishaps
-from cluster import NEWEST_VERSION, TIMEOUT, eventually
+from cluster import TIMEOUT, eventually
 from kafka_support import logctl, new_topic, settings, unique, write
 from programs import IS_LONG
 from share_consumers import NODES, Case, leader
+from small_disk import fill_nearly, small_disk
 
 KILLS = int(os.environ.get("KILLS") or (100 if IS_LONG else 2))
 PORT = "--registry-port=8081"
+UNAVAILABLE = 50302
 
 
 def exchange(connection, method, path, body=None, headers=None):
@@ -264,6 +266,24 @@ class Mishaps(test_mishaps.Case):
         refusal = ask(survivor, "POST", "/queues/jobs/acknowledge", dict(receipt=job["receipt"]), port=8080)
         self.assertIn("the lock has ended", refusal)
 
+    def test_a_full_disk_refuses_new_schemas_and_serves_known_ones(self):
+        disk = self.enterContext(small_disk(64 << 20))
+        node = self.add("a", PORT, *test_mishaps.SMALL_SEGMENTS, data=disk / "a")
+        known = ask(node, "POST", "/subjects/old/versions", record("Old"))
+        write(new_topic(), ["x" * 1000] * 200, batch_size=8000)
+        fill_nearly(disk)
+        self.await_problem(node, "no room")
+
+        def register():
+            return ask(node, "POST", "/subjects/new/versions", record("New"))
+
+        self.assertEqual(register(), UNAVAILABLE)
+        self.assertEqual(ask(node, "POST", "/subjects/old/versions", record("Old")), known)
+        (disk / "filler").unlink()
+        eventually("the node has space again", lambda: register() != UNAVAILABLE)
+        self.assertEqual(register()["id"], known["id"] + 1)
+        self.assertEqual(node.metric('proglog_schema_share_bytes{team="anonymous"}'), 32 << 20)
+
     def test_a_restore_has_the_schemas_of_a_cluster_that_was_raised(self):
         node = self.add("a", PORT, "--initial-cluster-version=4", *self.start_store())
         self.assertEqual(ask(node, "GET", "/subjects"), 50301)
@@ -281,8 +301,7 @@ class Mishaps(test_mishaps.Case):
 
 class Rights(unittest.TestCase):
     def test_subjects_have_the_rights_of_their_topics_with_every_login(self):
-        with unittest.mock.patch.dict(os.environ, NEWEST_VERSION):
-            rights_support.start("--registry-port=0")
+        rights_support.start("--registry-port=0")
         address = re.search(r'"registry_addr":"(.*?)"', rights_support.node().output())[1]
 
         def send(user, *request, headers=None):

@@ -67,6 +67,11 @@ package struct SchemaChanges: TableChange, TableCommand {
 
   package init(_ changes: [SchemaChange]) { self.changes = changes }
 
+  package var clientBytes: Int? {
+    let addsVersion = changes.contains { if case .add = $0 { true } else { false } }
+    return addsVersion ? encoded().readableBytes : nil
+  }
+
   package func entries(
     in state: DerivedState, at time: Timestamp, maximumEntryBytes: Int
   ) throws(TooLarge) -> [RecordBatch] {
