@@ -1,4 +1,4 @@
-# Three workers and a spare, for test_nodes.py.
+# Three workers and a spare.
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 nodes:

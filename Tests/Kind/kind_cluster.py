@@ -36,6 +36,10 @@ def resource(kind, name, version="proglog.io/v1alpha1", **fields):
     return dict(apiVersion=version, kind=kind, metadata=dict(name=name), **fields)
 
 
+def of_log(kind, name, **spec):
+    return resource(kind, name, spec=dict(log=dict(name="log"), **spec))
+
+
 def apply(*objects):
     kubectl("apply", "-f", "-", stdin=json.dumps(dict(apiVersion="v1", kind="List", items=objects)))
 
@@ -81,6 +85,20 @@ def renew(node):
     on_node(node, "systemctl start kubelet")
     kubectl("wait", f"node/{node}", "--for=create", "--timeout=3m")
     kubectl("wait", f"node/{node}", "--for=condition=Ready", "--timeout=3m")
+
+
+def provide_storage():
+    apply(
+        resource(
+            "StorageClass",
+            "local",
+            "storage.k8s.io/v1",
+            provisioner="kubernetes.io/no-provisioner",
+            volumeBindingMode="WaitForFirstConsumer",
+        )
+    )
+    for node in workers():
+        provide_volumes(node)
 
 
 def provide_volumes(node):

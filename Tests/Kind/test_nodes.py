@@ -20,8 +20,9 @@ from kind_cluster import (
     get,
     kill,
     kubectl,
+    of_log,
     on_node,
-    provide_volumes,
+    provide_storage,
     renew,
     resource,
     run,
@@ -34,10 +35,6 @@ PASSWORD = "a-password-of-the-sidecar"
 LONGEST_OUTAGE_SECONDS = 15
 
 
-def of_log(kind, name, **spec):
-    return resource(kind, name, spec=dict(log=dict(name="log"), **spec))
-
-
 def idle_container(name, **fields):
     return dict(name=name, image=os.environ["PROGLOG_TOOLS_IMAGE"], command=["sleep", "infinity"], **fields)
 
@@ -46,17 +43,7 @@ def create_log():
     """No node has a zone, and other work makes two of the three workers less attractive to the scheduler."""
     *used, spare = workers()
     kubectl("cordon", spare)
-    apply(
-        resource(
-            "StorageClass",
-            "local",
-            "storage.k8s.io/v1",
-            provisioner="kubernetes.io/no-provisioner",
-            volumeBindingMode="WaitForFirstConsumer",
-        )
-    )
-    for node in workers():
-        provide_volumes(node)
+    provide_storage()
     work = idle_container("work", resources=dict(requests=dict(cpu="500m", memory="4Gi")))
     apply(
         *(

@@ -80,6 +80,7 @@ def deployments() -> list[Stage]:
         stage("upgrade-data", upgrade, ["build"], PARTS="data", BYTES=str(UPGRADED_BYTES)),
         stage("upgrade-processes", upgrade, ["build"], PARTS="processes"),
         stage("upgrade-kube", upgrade, ["build", "build-tests"], PARTS="kube"),
+        stage("upgrade-kind", upgrade, ["build"], PARTS="kind"),
     ]
 
 

@@ -97,6 +97,25 @@ def expect_refusal_to_follow(site, cluster, load, s3):
     eventually("it votes", lambda: role() == "voter", every=0.5)
 
 
+def use_earlier_logctl(cluster, program, has_queues):
+    """Each command begins at a follower, which the earlier release's servers would not have forwarded from."""
+    steps = [("topics create old --partitions 2", "2 partitions"), ("produce --topic old chair", "0"), ("consume --topic old", "chair"),
+             ("produce table", "0"), ("consume", "table"), ("topics alter old --config retention.ms=86400000", "old"),
+             ("topics describe old", "old"), ("topics list", "orders"), ("groups list", "readers"), ("groups describe readers", "orders"),
+             ("cluster status", "leader"), ("cluster upgrade --yes", "the newest that")]
+    if has_queues:
+        steps += [("queues create older --topic old", "older"), ("queues work older --limit 1 -- cat", "chair"),
+                  ("queues describe older", "old"), ("queues list", "packers"), ("queues delete older --yes", "older")]
+    leader = cluster.leader()
+    follower = next(node for node in cluster.nodes.values() if node is not leader)
+    for command, expected in steps + [("topics delete old --yes", "old")]:
+        own, separator, rest = command.partition(" -- ")
+        words = f"{own} --addr 127.0.0.1:{follower.ports['rpc']} --timeout 60{separator}{rest}".split()
+        result = subprocess.run([program, *words], capture_output=True, text=True, timeout=TIMEOUT)
+        assert result.returncode == 0 and expected in result.stdout, result
+    print("the earlier logctl works with today's servers")
+
+
 def main(site):
     s3 = start_s3(site)
     cluster = ProgLog(site, 3, flags=FLAGS, program=EARLIER, environment=s3)
@@ -154,6 +173,7 @@ def main(site):
     assert logctl(f"consume --topic orders --addr {restored.await_serving()['rpc']} --timeout 60")
     print("the earlier release serves a restore to a time before the last roll")
     for program in sys.argv[2:]:
+        use_earlier_logctl(cluster, program, has_queues)
         result = subprocess.run([program, "restore", ARCHIVE, "--data-dir", site.folder / "restored-by-earlier"], env=os.environ | s3,
                                 capture_output=True, text=True, timeout=TIMEOUT)
         if can_raise:
