@@ -21,7 +21,7 @@ struct AgedBenchmark: Benchmark {
   private func prepare(_ files: MadeUpFiles, in folder: String) async throws {
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     let node = try await LogdProcess(
-      dataDirectory: "\(folder)/a", arguments: ["--node-name", "a"], environment: ["PROGLOG_UNRELEASED_VERSION": "1"])
+      dataDirectory: "\(folder)/a", arguments: ["--node-name", "a"])
     let result = try await TestSupport.run(
       Products.path("logctl"),
       ["topics", "create", "years", "--partitions", "\(files.partitions)", "--addr", node.rpcAddress])

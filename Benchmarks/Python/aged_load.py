@@ -117,7 +117,6 @@ def measure(folder: pathlib.Path) -> Iterator[Figure]:
             "AWS_ACCESS_KEY_ID": "tester",
             "AWS_SECRET_ACCESS_KEY": "sesame",
             "AWS_REGION": "us-east-1",
-            "PROGLOG_UNRELEASED_VERSION": "1",
         }
         nodes = [
             Logd(LOGD, folder, name, *FLAGS, ports=ports, environment=environment)

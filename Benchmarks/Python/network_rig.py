@@ -165,8 +165,6 @@ class ProgLogRig(Rig):
     def start(self, logd: str, parent: str, reading_members: int = 0) -> None:
         self.connect(VOTERS + reading_members, parent)
         self.logd = logd
-        # No released version of the cluster has reading members.
-        self.environment = {"PROGLOG_UNRELEASED_VERSION": "1"} if reading_members else {}
         self.nodes: list[Logd] = []
         for host in self.hosts[:VOTERS]:
             self.start_node(host)
@@ -188,7 +186,6 @@ class ProgLogRig(Rig):
             host=host.address,
             ports=PORTS,
             wrapper=host.enter.split(),
-            environment=self.environment,
         )
         self.callback(node.kill)
         node.start()

@@ -30,7 +30,7 @@ import fastavro
 from confluent_kafka import KafkaError, Producer
 from confluent_kafka.admin import NewTopic
 
-from cluster import NEWEST_VERSION, TIMEOUT, Logd, Program, eventually, free_ports
+from cluster import TIMEOUT, Logd, Program, eventually, free_ports
 from mirror_clusters import ProgLog, Site
 from processor_time import process_seconds
 
@@ -118,7 +118,7 @@ def built_in(node: Program) -> Registry:
 
 
 def start_nodes(site: Site, size: int) -> ProgLog:
-    return ProgLog(site, size, flags=["--registry-port=0"], environment=NEWEST_VERSION)
+    return ProgLog(site, size, flags=["--registry-port=0"])
 
 
 def start_peers(cluster: ProgLog) -> list[Registry]:

@@ -37,8 +37,7 @@ struct TransitionTests {
     try await Cluster.installOperator()
     try await Cluster.withNamespace(name, isLong: true) { namespace in
       let log = try ProgLogResource(namespace: namespace)
-      let environment = [["name": "PROGLOG_UNRELEASED_VERSION", "value": "1"]]
-      try await log.apply(spec: ["replicas": 3, "tls": ["trustGracePeriod": "0s"], "env": environment])
+      try await log.apply(spec: ["replicas": 3, "tls": ["trustGracePeriod": "0s"]])
       try await log.converges()
       var load = try LoadedLog(log)
       try await body(&load)

@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 # The operator's pods ask for its token themselves; no other pod gets it by chance.
 automountServiceAccountToken: false
 ---
@@ -19,7 +19,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   - apiGroups: [proglog.io]
     resources: [proglogs]
@@ -95,7 +95,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [proglog.io]
@@ -115,7 +115,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -136,7 +136,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -156,7 +156,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -174,7 +174,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

@@ -259,7 +259,7 @@ extension ReplicationTests {
         contentsOf: source.appending(path: "../../../../docs/using/queues.md").standardized, encoding: .utf8)
       let example = try #require(page.firstMatch(of: /(?s)```swift(.*?)```/)).1.filter { !$0.isWhitespace }
       #expect(try String(contentsOf: source, encoding: .utf8).filter { !$0.isWhitespace }.contains(example))
-      try await LogdCluster.with(3, environment: ["PROGLOG_UNRELEASED_VERSION": "1"]) { cluster in
+      try await LogdCluster.with(3) { cluster in
         try await QueueSite.with("", jobs: "a b", at: cluster.addresses) { site in
           try await site.say("queues create emails --topic q --deliveries 1 --lock 1h")
           try await site.say("topics create receipts")

@@ -20,7 +20,6 @@ PORT_KINDS = ("gossip", "rpc", "http", "ops", "kafka")
 EPHEMERAL_PORTS = dict.fromkeys(PORT_KINDS, 0)
 # Tests write little. Benchmarks keep the default.
 SMALL_FILES = "--preallocation-bytes=1MiB"
-NEWEST_VERSION = {"PROGLOG_UNRELEASED_VERSION": "1"}
 Result = TypeVar("Result")
 
 

@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from collections.abc import Mapping, Sequence
 
-from cluster import NEWEST_VERSION, Logd, eventually
+from cluster import Logd, eventually
 from kafka_support import HOSTS
 
 USUAL_PORTS = {"gossip": 8401, "rpc": 8400, "http": 8080, "ops": 8402, "kafka": 9092}
@@ -53,7 +53,6 @@ class ClusterCase(unittest.TestCase):
                 *flags,
                 host=host,
                 ports=USUAL_PORTS,
-                environment=NEWEST_VERSION,
             )
             for number, host in enumerate(HOSTS, start=1)
         ]

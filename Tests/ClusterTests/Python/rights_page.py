@@ -8,7 +8,6 @@ import unittest.mock
 
 import rights_cases
 import rights_examples
-from cluster import NEWEST_VERSION
 from rights_support import ADMIN, DENIED, NODE, ROOT, acl, add_acls, add_lines, start
 
 CLUSTER = ("cluster", "kafka-cluster")
@@ -114,8 +113,7 @@ def trials(case, users):
 
 
 def setUpModule():
-    with unittest.mock.patch.dict(os.environ, NEWEST_VERSION):
-        start()
+    start()
 
 
 class Examples(rights_examples.Examples):

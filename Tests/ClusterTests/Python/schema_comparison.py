@@ -26,7 +26,6 @@ import uuid
 import confluent_kafka
 import requests
 import schema_generators as generate
-from cluster import NEWEST_VERSION
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
@@ -258,8 +257,6 @@ class Comparison:
 
 
 def main(logd, logctl, seed, rounds):
-    if not KARAPACE:
-        os.environ.update(NEWEST_VERSION)
     random.seed(int(seed))
     with Server((logd, logctl), *[] if KARAPACE else ["--registry-port=0"]) as server, contextlib.ExitStack() as stack:
         sys.path.append(server.folder.name)

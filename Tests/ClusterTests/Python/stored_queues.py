@@ -162,7 +162,7 @@ def test_queues_go_on_from_a_log_of_version_4_from_its_archive_and_from_a_new_ba
         check(site)
 
 
-def write(site, folder):
+def write(site, folder, fill=fill):
     # Only writing needs it, and it takes long to load.
     import boto3
 
@@ -175,7 +175,7 @@ def write(site, folder):
     eventually("the archive has everything", lambda: any(
         "/entries/" in item.key and int(item.key.rpartition("-")[2]) > microseconds for item in bucket.objects.all()), every=0.5)
     server.kill()
-    for pattern in "lock", "gossip-peers", "*.new", "*.index":
+    for pattern in "lock", "gossip-peers", "*.new":
         for file in folder.glob(f"killed/{pattern}"):
             file.unlink()
     for item in bucket.objects.all():

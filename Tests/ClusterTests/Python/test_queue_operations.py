@@ -7,7 +7,7 @@ import signal
 import tempfile
 import time
 
-from cluster import NEWEST_VERSION, TIMEOUT, Program, eventually
+from cluster import TIMEOUT, Program, eventually
 from programs import LOGCTL, PROGRAMS
 from queue_clients import GRPCQueue, HTTPQueue, Node, encode, refusals
 from queue_workers import HOUR, LIMIT, Case, deliveries, setUpModule, values  # noqa: F401
@@ -19,7 +19,6 @@ SMALL_SEGMENTS = ("--max-store-bytes=1MiB", "--max-record-bytes=64KiB", "--max-b
 class Operations(Case):
     def use_node(self, *flags):
         self.node = Node(PROGRAMS, "--retention-interval=200ms", *flags)
-        self.node.environment = NEWEST_VERSION
         self.enterContext(self.node)
 
     def create(self, name, *flags):

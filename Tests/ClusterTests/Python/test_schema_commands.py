@@ -10,7 +10,7 @@ import unittest
 import urllib.request
 import uuid
 
-from cluster import NEWEST_VERSION, TIMEOUT, Program, eventually, free_ports
+from cluster import TIMEOUT, Program, eventually, free_ports
 from http_support import Server
 from programs import LOGCTL, PROGRAMS
 
@@ -36,7 +36,6 @@ def web(url, body=None, origin=None):
 class Node(Server):
     def __init__(self, *flags):
         super().__init__(PROGRAMS, *flags)
-        self.environment = NEWEST_VERSION
 
     def words(self, command):
         return [LOGCTL, *shlex.split(command), f"--addr={self.addresses['rpc_addr']}", f"--timeout={TIMEOUT}"]
