@@ -9,6 +9,7 @@ final class JobRunner: Sendable {
   private enum Outcome {
     case ended(ProcessGroup.Ending)
     case timedOut
+    case undecodable(reason: String)
     case notStarted
     case lockLost
   }
@@ -29,24 +30,27 @@ final class JobRunner: Sendable {
   private static let graceSeconds = 5
   /// Before cluster version 5, a new leader delivers a running job again, and only a renewal finds that out.
   private static let longestRenewalInterval = Duration.seconds(2)
-  /// The pause before a start or a result is tried again.
+  /// The pause before a lookup of a schema, a start or a result is tried again.
   private static let retryInterval = Duration.seconds(1)
 
   /// The jobs that were received and are not yet acknowledged or given up.
   let jobCount = Atomic(0)
   private let client: ProgLogClient
   private let command: JobCommand
+  private let decoder: JobDecoder?
   private let timeout: Duration?
   private let resultTopic: String?
   private let postponement: Duration?
   private let state = Mutex(State())
 
   init(
-    _ client: ProgLogClient, _ command: JobCommand, timeout: Duration?, resultTopic: String?, postponement: Duration?
+    _ client: ProgLogClient, _ command: JobCommand, decoder: JobDecoder?, timeout: Duration?, resultTopic: String?,
+    postponement: Duration?
   ) {
     self.postponement = postponement
     self.client = client
     self.command = command
+    self.decoder = decoder
     self.timeout = timeout
     self.resultTopic = resultTopic
   }
@@ -98,6 +102,7 @@ final class JobRunner: Sendable {
       try await self.client.postpone(job, by: self.postponement)
     case .ended(let ending): try await self.release(job, "the command \(ending)")
     case .timedOut: try await self.release(job, "the command ran for longer than --job-timeout")
+    case .undecodable(let reason): try await self.release(job, "its value cannot be decoded: \(reason)")
     case .notStarted:
       do { try await self.client.postpone(job, by: .zero) } catch ProgLogError.server {
         // Release 0.3.0 cannot postpone.
@@ -110,7 +115,18 @@ final class JobRunner: Sendable {
   // MARK: The command
 
   private func execute(_ job: QueueJob) async -> Outcome {
-    guard let process = await self.start(job) else { return .notStarted }
+    while !Task.isCancelled, !self.isStopping {
+      switch await self.decoder?.input(for: job) ?? .bytes(job.value ?? []) {
+      case .bytes(let input): return await self.execute(job, input: input)
+      case .undecodable(let reason): return .undecodable(reason: reason)
+      case .registryUnavailable: try? await Task.sleep(for: Self.retryInterval)
+      }
+    }
+    return .notStarted
+  }
+
+  private func execute(_ job: QueueJob, input: [UInt8]) async -> Outcome {
+    guard let process = await self.start(job, input: input) else { return .notStarted }
     self.state.withLock { $0.processes[job.receipt] = process }
     defer { self.state.withLock { $0.processes[job.receipt] = nil } }
     if self.isKilling { process.send(SIGKILL) }
@@ -124,13 +140,13 @@ final class JobRunner: Sendable {
   }
 
   /// A failure to start is not the job's fault. Releasing the job would use up its deliveries, so it stays locked meanwhile.
-  private func start(_ job: QueueJob) async -> ProcessGroup? {
+  private func start(_ job: QueueJob, input: [UInt8]) async -> ProcessGroup? {
     defer { self.state.withLock { _ = $0.unstarted.remove(job.receipt) } }
     let words = self.command.words
     while !Task.isCancelled, !self.isStopping {
       do {
         return try ProcessGroup(
-          words[0], Array(words.dropFirst()), environment: self.command.environment(for: job), input: job.value ?? [],
+          words[0], Array(words.dropFirst()), environment: self.command.environment(for: job), input: input,
           maximumOutputBytes: self.resultTopic == nil ? nil : Self.maximumResultBytes)
       } catch {
         if self.state.withLock({ $0.unstarted.insert(job.receipt).inserted }) {

@@ -2,6 +2,7 @@ import ArgumentParser
 import FoundationEssentials
 import Glibc
 import ProgLogClient
+import Schemas
 
 struct QueuesWorkCommand: AsyncParsableCommand {
   /// Each command takes a thread of Dispatch, which has 255.
@@ -54,6 +55,10 @@ struct QueuesWorkCommand: AsyncParsableCommand {
       valueName: "name"), completion: .topics)
   var resultTopic: String?
 
+  @Flag(help: "Give the command JSON in place of a value that names a schema of the registry.")
+  var decode = false
+
+  @OptionGroup(title: "Schema Registry Options") var registry: RegistryOptions
   @OptionGroup var connection: ConnectionOptions
 
   @Argument(parsing: .postTerminator, help: "The program and its arguments, after --.")
@@ -67,8 +72,17 @@ struct QueuesWorkCommand: AsyncParsableCommand {
       throw ValidationError("--concurrency must be from 1 to \(Self.maximumConcurrency): for more, run several workers")
     }
     guard self.limit ?? 1 > 0 else { throw ValidationError("--limit must be more than 0") }
+    guard self.decode || self.registry.registry == nil else { throw ValidationError("--registry needs --decode") }
     guard self.jobTimeout != .zero else { throw ValidationError("--job-timeout must be more than 0") }
     guard self.resultTopic != logTopic else { throw ValidationError("--result-topic cannot be '\(logTopic)'") }
+  }
+
+  private func decoder(_ client: ProgLogClient) throws -> JobDecoder? {
+    guard self.decode else { return nil }
+    let registry = try self.registry.open(self.connection, client) {
+      Terminal.complain("jobs wait for their schemas: \($0)")
+    }
+    return JobDecoder(registry: registry)
   }
 
   func run() async throws {
@@ -86,7 +100,8 @@ struct QueuesWorkCommand: AsyncParsableCommand {
         _ = try await client.topics([topic])
       }
       let runner = JobRunner(
-        client, command, timeout: self.jobTimeout, resultTopic: self.resultTopic, postponement: self.postpone)
+        client, command, decoder: try self.decoder(client), timeout: self.jobTimeout, resultTopic: self.resultTopic,
+        postponement: self.postpone)
       let worker = QueueWorker(
         client: client, queue: self.name, runner: runner, concurrency: self.concurrency, limit: self.limit ?? .max,
         stopsWhenEmpty: self.untilEmpty)

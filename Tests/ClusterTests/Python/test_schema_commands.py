@@ -108,6 +108,24 @@ class Commands(unittest.TestCase):
         self.assertEqual(node.register("orders-value", saved, file="answer.json"), saved)
         self.assertIn("every value", node.refusal(f"schemas register mistake {node.save('record.json', {'item': 7})}"))
 
+    def test_a_worker_decodes_jobs_and_keeps_them_while_the_registry_is_away(self):
+        node = self.node
+        node.topic("jobs")
+        node.register("jobs-value", ORDER)
+        node.run("produce -t jobs --value-as registry", '{"id": 7}')
+        node.run("produce -t jobs --input json", json.dumps([{"value": "plain"}, {"value": "\0abcde"}]))
+        node.run("queues create work --topic jobs --deliveries 1")
+        work = node.words("queues work work --decode --until-empty")
+        options = dict(stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=ENVIRONMENT)
+        away = f"--registry=http://127.0.0.1:{free_ports(1)[0]}"
+        with subprocess.Popen([*work, away, "--", "cat"], **options) as worker:
+            complaint = worker.stderr.readline()
+            worker.terminate()
+        self.assertIn("jobs wait for their schemas", complaint)
+        result = subprocess.run([*work, "--", "cat"], check=True, timeout=TIMEOUT, **options)
+        self.assertIn(result.stdout, ['{"id":7}plain', 'plain{"id":7}'])
+        self.assertIn("jobs/0@2, delivery 1: failed: its value cannot be decoded", result.stderr)
+
     def test_bytes_that_only_look_framed_are_printed_as_ever(self):
         old = self.enterContext(Node("--initial-cluster-version=4"))
         for node in self.node, old:
