@@ -32,6 +32,7 @@ import Testing
     #expect(view.text.contains("unknown"))
     view.leaderMetrics = .failure(.transport("forbidden"))
     #expect(view.text.contains("forbidden") && !view.text.contains("7"))
+    #expect(view.text.hasPrefix("The leader's metrics cannot be read"))
   }
 
   @Test("a name may follow its kind")

@@ -9,7 +9,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
     discussion: """
       Asks the nodes at --addr and every member that they name. A star marks the leader. COMMIT is the newest entry \
       that the member knows to be committed, LAST is its newest entry, and LAG is how many of the leader's entries it \
-      lacks. Problems are listed below the table.
+      lacks. Problems are listed below the table. With access rules, it needs the action monitor or admin.
 
       Exit code: 0 if there is a leader and it has a quorum, whatever other problems there are; \
       \(FailureCode.notWorking.rawValue) if not; \(FailureCode.unreachable.rawValue) if no node answers.
@@ -44,14 +44,17 @@ struct ClusterStatusCommand: AsyncParsableCommand {
     }
   }
 
-  /// - Throws: what the first address failed with, when none answers.
+  /// - Throws: if no node gives its status. A refusal says more than a node that is down, so it comes first.
   static func view(
     seeds: [NodeAddress], timeout: Duration, connectionTimeout: Duration = AdminClient.defaultConnectionTimeout,
     security: ClientSecurity = .plaintext
   ) async throws -> ClusterView {
     let client = AdminClient(timeout: timeout, connectionTimeout: connectionTimeout, security: security)
     let answers = try await ClusterSurvey(client: client).answers(seeds: seeds)
-    if answers.allSatisfy({ $0.known == nil }), case .failure(let error)? = answers.first?.report { throw error }
+    let errors = answers.compactMap { if case .failure(let error) = $0.report { error } else { nil } }
+    if errors.count == answers.count, let first = errors.first {
+      throw errors.first { FailureCode($0) != .unreachable } ?? first
+    }
     return ClusterView(answers)
   }
 }

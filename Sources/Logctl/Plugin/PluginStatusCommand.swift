@@ -50,7 +50,9 @@ struct LogStatusView {
       parts.append(TextTable.text([header] + self.published.members.map(self.row)))
     }
     if case .failure(let error) = self.leaderMetrics {
-      parts.append("The leader's metrics cannot be read: \(error.descriptionAtPod)\n")
+      // The operator hears of a dead node only after most of a minute, and reports a healthy log until then.
+      let warning = "The leader's metrics cannot be read: \(error.descriptionAtPod)\n"
+      parts.insert(warning + "What follows is the operator's last report, which may be out of date.\n", at: 0)
     }
     let plan = self.published.steps
     if !plan.isEmpty { parts.append("The operator's plan:\n" + plan.map { "  \($0)\n" }.joined()) }

@@ -11,7 +11,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from cluster import await_answer, eventually
+from cluster import await_answer, eventually, free_ports
 from rights_support import (ADMIN, API, DENIED, KEY, TIMEOUT, RECORD, TOKENS, acl, add_acls, add_lines, administer, call,
                             issue, kafka, logctl_command, node, reload, run, succeed, web)
 from kafka_wire import batch
@@ -133,6 +133,14 @@ class Examples(unittest.TestCase):
             administer("Topics/DeleteTopic", name=topic)
             statuses.append(call(user, API + "Topics/UndeleteTopic", name=topic)[0])
         self.assertEqual(statuses, [DENIED, DENIED, "OK"])
+
+    def test_a_node_that_is_down_does_not_hide_a_refusal(self):
+        command = logctl_command(issue("unwatchful"), "cluster", "status")
+        position = command.index("--addr") + 1
+        command[position] = f"127.0.0.1:{free_ports(1)[0]},{command[position]}"
+        result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("not permitted", result.stderr)
 
     def test_a_monitor_looks_with_logctl_and_changes_nothing(self):
         user = issue("mona")
