@@ -90,7 +90,11 @@ enum TeamStatus {
     let records = topic.partitions.reduce(0) { $0 + $1.offsets.count }
     let bytes = topic.partitions.reduce(UInt64(0)) { $0 &+ $1.appendedBytes }
     let isChanged = status["endOffsets"] != ends || status["records"]?.integer != Int64(records)
-    guard !isSame || isChanged && time - measured >= measuringInterval else { return }
+    // A restore or a recovery keeps the topic's ID. The old count would then promise records that are gone.
+    let isShorter = zip(ends.array ?? [], status["endOffsets"]?.array ?? []).contains { now, before in
+      (now.integer ?? 0) < (before.integer ?? 0)
+    }
+    guard !isSame || isShorter || isChanged && time - measured >= measuringInterval else { return }
     status["endOffsets"] = ends
     status["records"] = .integer(Int64(records))
     status["appendedBytes"] = .integer(Int64(clamping: bytes))

@@ -232,6 +232,22 @@ import Testing
     #expect(reason == "Serving" && resource?.status["log"] == "default/second" && events("TopicLost", in: "shop") == [])
   }
 
+  @Test("new records are counted now and then, and those that a restore lacks at once")
+  func counts() throws {
+    var current = try #require(resource)
+    for (end, expected) in [(460, 450), (400, 400)] as [(UInt64, Int64)] {
+      let status = current.status.merging(["records": 450, "endOffsets": [450]])
+      current = KubernetesObject(current.content.merging(["status": status]))
+      let found = TopicDescription(
+        name: "shop.orders", id: try #require(topic?.id), partitions: [.init(offsets: 0..<end, appendedBytes: 0)],
+        retention: TopicRetention())
+      let next = TeamStatus.status(
+        of: current, .served(found, configWithoutEffect: [], configOutsideSpec: []), isLost: false, failure: nil,
+        time: 0, now: "")
+      #expect(next["records"]?.integer == expected)
+    }
+  }
+
   @Test("the topic of a paused resource is neither changed, created nor deleted")
   func paused() async throws {
     annotate([Names.pausedAnnotation: "true"])
