@@ -36,9 +36,6 @@ package enum BatchLayout {
   static let changesMagic: UInt32 = 0x03_42_4C_50
   /// The length of those changes in bytes; 0 in version 2.
   static let changesLength = 60
-  /// "PLB" and version 4: as version 2, only for the entry that begins cluster version 4. Earlier releases skip the kinds of
-  /// entries that they do not know, so this entry must stop them, whether it comes from a leader or from an archive.
-  static let version4Magic: UInt32 = 0x04_42_4C_50
   static let topicsPrefixBytes = 16
   package static let topicsPayload = headerBytes + topicsPrefixBytes
   /// Before each batch of a partition: a checksum of what the leader writes, and the partition's number.
@@ -46,6 +43,20 @@ package enum BatchLayout {
 
   /// 1 GiB: far above any sensible batch, and below what a ByteBuffer's 32-bit indices can hold.
   package static let maximumBodyBytes = 1 << 30
+
+  /// The magic of the entry that begins a cluster version, which has the layout of version 2. Earlier releases skip the kinds of
+  /// entries that they do not know, so this entry must stop them, whether it comes from a leader or from an archive. From
+  /// version 4 on, it therefore has "PLB" and that version.
+  static func magic(beginning version: ClusterVersion) -> UInt32 {
+    version < .version4 ? topicsMagic : magic & letters | min(version.rawValue, 0xFF) << 24
+  }
+
+  static func isKnown(magic found: UInt32) -> Bool {
+    found & letters == magic & letters && (1...ClusterVersion.newest.rawValue).contains(found >> 24)
+  }
+
+  /// The bits of a magic that hold "PLB".
+  private static let letters: UInt32 = 0xFF_FFFF
 }
 
 /// The kind of content in a batch. Other values than those named are kept and passed on, for later versions give them a
@@ -64,7 +75,7 @@ package struct BatchKind: RawRepresentable, Hashable, Sendable {
   package static let configuration = BatchKind(rawValue: 2)
   /// Where the log of every replica starts from now on.
   package static let retention = BatchKind(rawValue: 3)
-  /// The cluster's version from now on. It is encoded in format version 2 or 4, so that a program without that version's
+  /// The cluster's version from now on. Its magic depends on that version, so that a program without that version's
   /// features refuses the log.
   package static let clusterVersion = BatchKind(rawValue: 4)
   /// Topics that are created, changed or deleted, and where their partitions start.

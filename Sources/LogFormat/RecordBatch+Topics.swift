@@ -36,10 +36,8 @@ extension RecordBatch {
   package init(clusterVersion: ClusterVersion) {
     var buffer = Self.version2(capacity: 0)
     self.init(completing: &buffer, BatchAttributes(kind: .clusterVersion), number: clusterVersion.rawValue)
-    if needsVersion4Magic { self.buffer.setInteger(BatchLayout.version4Magic, at: 0, endianness: .little) }
+    self.buffer.setInteger(BatchLayout.magic(beginning: clusterVersion), at: 0, endianness: .little)
   }
-
-  private var needsVersion4Magic: Bool { clusterVersion.map { $0 >= .version4 } ?? false }
 
   private static func version2(capacity: Int) -> ByteBuffer {
     var buffer = ByteBufferAllocator().buffer(capacity: BatchLayout.topicsPayload + capacity)
@@ -141,7 +139,10 @@ extension RecordBatch {
     guard index.rawValue < .max, count == 0 else { throw .malformedTopicEntry }
     // No checksum covers the magic number.
     let magic: UInt32 = field(at: 0)
-    guard (magic == BatchLayout.version4Magic) == needsVersion4Magic else { throw .malformedTopicEntry }
+    let magicOfRecords = holdsChanges ? BatchLayout.changesMagic : BatchLayout.topicsMagic
+    guard magic == clusterVersion.map(BatchLayout.magic(beginning:)) ?? magicOfRecords else {
+      throw .malformedTopicEntry
+    }
     guard attributes.kind == .records else {
       guard attributes.kind == .clusterVersion, payload.readableBytes == 0, !attributes.isCopied else {
         throw .malformedTopicEntry

@@ -140,9 +140,7 @@ extension RecordBatch {
   /// The length in bytes of the batch at the front of `source`, from a header that passes its checksum.
   package static func encodedLength(in source: ByteBuffer) throws(BatchError) -> Int {
     let magic = source.getInteger(at: source.readerIndex, endianness: .little, as: UInt32.self)
-    if let magic, magic != BatchLayout.magic, magic != BatchLayout.topicsMagic, magic != BatchLayout.changesMagic,
-      magic != BatchLayout.version4Magic
-    {
+    if let magic, !BatchLayout.isKnown(magic: magic) {
       throw .notABatch(magic: magic)
     }
     guard source.readableBytes >= BatchLayout.headerBytes else {
