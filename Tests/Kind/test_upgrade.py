@@ -41,6 +41,7 @@ class Clients(contextlib.ExitStack):
         settings += [f"ssl.certificate.location={certificate}", f"ssl.key.location={key}"]
         self.spawn("kafka", sys.executable, "Tests/ClusterTests/Python/kafka_steady.py", "orders", "readers", *settings)
         flags = [f"--tls-ca-file={authority}", f"--tls-cert-file={certificate}", f"--tls-key-file={key}"]
+        flags.append("--concurrency=4")
         for name, program in ("earlier-worker", EARLIER / "logctl"), ("worker", "logctl"):
             self.spawn(name, program, "queues", "work", "jobs", f"--addr={addresses}", *flags, "--", "xargs")
 
@@ -75,14 +76,14 @@ class Clients(contextlib.ExitStack):
 
 def await_servers(log, logctl):
     """Waits until three nodes run the release that this program belongs to."""
-    image = f"proglog/logd:{run(str(logctl), '--version').stdout.split()[0]}"
+    image = f"proglog/logd:{run(str(logctl), '--version').stdout.split()[1]}"
 
     def images():
         return [pod["spec"]["containers"][0]["image"] for pod in get("pods")["items"]]
 
     eventually(f"three servers run {image}", lambda: images() == [image] * 3)
     kubectl("wait", "pods", "--all", "--for=condition=Ready", "--timeout=5m")
-    log.settles()
+    eventually("the operator has nothing left to do", lambda: log.status().get("plan") == [])
     kubectl("wait", "plog/log", "plogtopic/orders", "plogqueue/jobs", "--for=condition=Ready", "--timeout=5m")
     assert len({pod["spec"]["nodeName"] for pod in get("pods")["items"]}) == 3
 
