@@ -174,6 +174,8 @@ class OverHTTP(Case):
         self.node.channel.close()
         self.assertEqual(self.node.process.wait(PROMPTLY), 0)
         self.node.start()
+        # The lock has outlasted the restart, so its receipt is still good.
+        self.assertFalse(queue.settle(records[:1], "release", delay_milliseconds=1))
         self.assertEqual(deliveries(queue.receive(3, 50_000)), [("a", 2)])
         self.assertEqual(queue.counts(), dict(accepted=1, unfinished=2, locked=1, in_backoff=1))
 
@@ -438,7 +440,8 @@ class WithOtherFeatures(Case):
         self.assertEqual(values(queue.take(2)), [1, 2])
 
     def test_a_new_leader_delivers_the_unfinished_records_and_refuses_old_receipts(self):
-        self.node = first = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--no-forwarding"))
+        """From version 5 on, locks outlast the leader."""
+        self.node = first = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--no-forwarding", "--initial-cluster-version=4"))
         second = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--node-name=n2", "--io-threads=1",
                                         "--start-join-addrs", first.addresses["gossip_addr"], bootstrap=False))
         queue, results = self.queue("a", "b"), self.topic()

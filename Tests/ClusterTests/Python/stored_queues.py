@@ -113,7 +113,7 @@ def fill(server):
     leave_in_every_state(server, "late")
 
 
-def expect_to_go_on(server):
+def expect_to_go_on(server, version):
     assert server.logctl("consume --topic results").split() == QUEUES
     assert "60000" in server.logctl("groups settings billing")
     for queue in QUEUES:
@@ -125,6 +125,9 @@ def expect_to_go_on(server):
         is_due = server.describe(queue)["backoff"] == 0
         assert is_due == (age > BACKOFF) or abs(age - BACKOFF) < TIMEOUT, found
         expected = dict.fromkeys([LOCKED, DUE] + [BACKED_OFF] * is_due, 2) | dict.fromkeys(range(UNTOUCHED, len(JOBS)), 1)
+        if version >= 5:
+            # A delivery does not count if the cluster ends its lock.
+            expected[LOCKED] = 1
         records |= server.receive(queue, len(expected) - 1)
         assert {offset: record["delivery_count"] for offset, record in records.items()} == expected
         receipts = [{"receipt": record["receipt"]} for record in records.values()]
@@ -151,10 +154,10 @@ def check(site):
     dump = logctl(f"log dump {site.folder / 'killed'} --records")
     for step in "4 up to 5 unfinished deliveries 1 backoff 1209600000 ms", "5 up to 6 retired deliveries 1", "6 up to 7 accepted":
         assert f'  group "late": partition 1 offsets {step}\n' in dump, dump
-    for name, archive in ("new", "from-new"), ("logs", "from-logs"), ("killed", "logs"):
+    for name, archive, version in ("new", "from-new", 5), ("logs", "from-logs", 4), ("killed", "logs", 4):
         print(name, file=sys.stderr)
         assert "in object storage only" in logctl(f"log verify {site.folder / name}")
-        expect_to_go_on(Server(site, site.folder / name, archive, s3))
+        expect_to_go_on(Server(site, site.folder / name, archive, s3), version)
 
 
 def test_queues_go_on_from_a_log_of_version_4_from_its_archive_and_from_a_new_backup():
