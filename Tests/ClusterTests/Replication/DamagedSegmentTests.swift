@@ -61,16 +61,19 @@ extension ReplicationTests {
       }
     }
 
-    @Test(arguments: ["1", newestClusterVersion])
-    func `A new member gets past damage on the leader before it votes`(version: String) async throws {
+    /// From version 5 on, a follower feeds the new member.
+    @Test(arguments: [("1", true), ("4", true), (newestClusterVersion, false)])
+    func `A new member gets past damage on its source before it votes`(version: String, leaderFeeds: Bool) async throws
+    {
       try await LogdCluster.with(2, arguments: Self.arguments + ["--initial-cluster-version", version]) { cluster in
         try await fill(cluster, topic: "")
         let (leader, new) = (try await cluster.leader(), cluster.makeNode())
-        try damage(150, of: leader)
+        let source = leaderFeeds ? leader : cluster.others(than: leader)[0]
+        try damage(150, of: source)
         try await cluster.restart(new)
         try await cluster.awaitJoined(new)
         #expect(try await new.metric("proglog_log_end_offset") == 300)
-        try await awaitRepair(of: leader, in: cluster)
+        try await awaitRepair(of: source, in: cluster)
       }
     }
 
