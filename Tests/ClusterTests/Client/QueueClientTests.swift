@@ -280,7 +280,8 @@ extension ReplicationTests {
 
     @Test func `A worker outlasts its leader, and each job has one result`() async throws {
       let jobs = (10..<50).map(\.description)
-      try await LogdCluster.with(3) { cluster in
+      // Only this version ends the locks with their leader.
+      try await LogdCluster.with(3, arguments: ["--initial-cluster-version", "4"]) { cluster in
         try await QueueSite.with("--backoff 0", jobs: jobs.joined(separator: " "), at: cluster.addresses) { site in
           let worker = try site.work(
             "--until-empty --concurrency 4 --result-topic results",
