@@ -261,6 +261,52 @@ struct SharePartitionTests {
     #expect(leader.receive(by: 2) == (isCompacted ? "9..<10#1" : "0..<1#1"))
   }
 
+  @Test(arguments: [false, true])
+  func aRunningJobWhoseRecordIsGoneHoldsUpOnlyItsKey(isTrimmed: Bool) {
+    let leader = Leader([.keyOrder: "true"])
+    leader.core.writesLocks = true
+    leader.keys = "a-abcaaaaa"
+    leader.receive(2)
+    leader.layout.runs = [offsets(2..<10)]
+    for expected in ["3..<4#1", "4..<5#1", ""] {
+      leader.failOver()
+      leader.wait(1234, start: isTrimmed ? 2 : 0)
+      leader.acknowledge(0..<2, .renew)
+      leader.wait(567)
+      leader.requeue()
+      #expect(leader.receive(1, by: 2) == expected)
+    }
+    leader.acknowledge(0..<1)
+    #expect(leader.receive() == "2..<3#1")
+  }
+
+  @Test func aLockThatTellsNothingOfItsKeyHoldsUpAllAndIsNamed() {
+    let leader = Leader()
+    leader.core.writesLocks = true
+    leader.keys = "abaaaaaaaa"
+    leader.receive(1)
+    leader.core.settings = GroupSettings([GroupSetting.keyOrder.rawValue: "true"])
+    leader.layout.runs = [offsets(1..<10)]
+    for _ in 0..<2 {
+      leader.failOver()
+      #expect(leader.receive() == "" && leader.core.jobHoldingUpAllKeys == Offset(0))
+      leader.acknowledge(0..<1, .renew)
+    }
+    leader.acknowledge(0..<1)
+    #expect(leader.receive() == "1..<3#1")
+  }
+
+  @Test func aRenewalStoresALockFromBeforeTheTableHadLocks() {
+    let leader = Leader()
+    leader.receive()
+    leader.core.writesLocks = true
+    leader.acknowledge(0..<4, .renew)
+    #expect(leader.core.backoffCount == 0)
+    leader.failOver()
+    #expect(leader.holds(0..<4))
+    #expect(leader.receive(by: 2) == "4..<10#2")
+  }
+
   @Test func aFailingBatchIsHalvedFromHalfTheLimitOn() {
     let leader = Leader([.deliveryLimit: "6"])
     leader.layout = RecordLayout(offsets: offsets(0..<64), runs: [offsets(0..<64)])

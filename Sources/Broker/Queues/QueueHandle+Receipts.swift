@@ -115,6 +115,7 @@ extension QueueHandle {
   ) {
     // The proposal may answer callers, and what they do then must come before the locks are checked.
     log.proposeTurn()
+    if coordinator.writer.mustNotBeOvertaken, coordinator.checkLeadership() { coordinator.writer.flushNow() }
     guard coordinator.checkLeadership() else { return completion(.failure(coordinator.notLeader)) }
     guard verdicts.allSatisfy(isHeld) || PlantedQueueFault.resultWithoutLock.isPlanted else {
       return confirmLeadership { completion(.failure($0 ?? .queue(.lockEnded))) }
@@ -175,7 +176,7 @@ extension QueueHandle {
       guard let partition = queue?.partitions[number] else { return nil }
       let transitions = verdicts.flatMap {
         verdict in
-        let made = partition.core.acknowledge(
+        let made = partition.acknowledge(
           Range(only: verdict.receipt.offset), verdict.kind, by: verdict.receipt.worker, at: now)
         if let reason = verdict.reason, let transition = made.first { partition.explain(transition, by: reason) }
         return made

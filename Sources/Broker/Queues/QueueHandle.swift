@@ -92,7 +92,7 @@ package struct QueueHandle {
         verdicts.allSatisfy({ partition.core.isHeld($0.offsets, by: worker, at: now) })
       else { throw .queue(.lockEnded) }
       for verdict in verdicts { try check(verdict.kind) }
-      let transitions = verdicts.flatMap { partition.core.acknowledge($0.offsets, $0.kind, by: worker, at: now) }
+      let transitions = verdicts.flatMap { partition.acknowledge($0.offsets, $0.kind, by: worker, at: now) }
       partition.write(transitions, completion: completion)
     } catch { completion(error) }
   }

@@ -71,6 +71,11 @@ final class QueuePartition {
   var problem: String? { obstacle?.description ?? deadLetters.problem ?? keyProblem }
 
   private var keyProblem: String? {
+    if let offset = core.jobHoldingUpAllKeys {
+      return
+        "all keys in partition \(name.index) of topic \"\(name.topic)\" wait for the running job at offset \(offset), "
+        + "whose key is unknown or locked twice: let its worker finish or release it"
+    }
     guard isHeldUpByKeys else { return nil }
     return
       "\(core.blockedCount) records wait behind their keys, so later records of other keys wait too: finish or reject the "
@@ -95,6 +100,14 @@ final class QueuePartition {
   func waiterLeft() {
     waiterCount -= 1
     if waiters.count > 2 * waiterCount { waiters.removeAll { !$0.isWaiting } }
+  }
+
+  func acknowledge(
+    _ offsets: Range<Offset>, _ kind: AcknowledgementKind, by worker: WorkerID, at now: NIODeadline
+  ) -> [SharePartition.Transition] {
+    // The version may have been raised since the partition was last served.
+    if !core.writesLocks { core.writesLocks = coordinator.log.clusterVersion.has(.lastingLocks) }
+    return core.acknowledge(offsets, kind, by: worker, at: now)
   }
 
   /// An acknowledgement is never refused for space, but its reason may be left out.

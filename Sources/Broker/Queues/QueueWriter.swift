@@ -21,12 +21,15 @@ final class QueueWriter {
   private let log: any ReplicatedLog
   private var waiting: [QueuePartition] = []
   private var entriesInFlight = 0
+  /// Whether a waiting write must reach the log before any verdict that has an entry of its own.
+  private(set) var mustNotBeOvertaken = false
 
   init(log: any ReplicatedLog) { self.log = log }
 
   func add(_ write: Write, of partition: QueuePartition) {
     if partition.unwritten.isEmpty { waiting.append(partition) }
     partition.unwritten.append(write)
+    if write.transitions.contains(where: \.restatesLock) { mustNotBeOvertaken = true }
     partition.openWrites += 1
   }
 
@@ -40,6 +43,7 @@ final class QueueWriter {
     guard !waiting.isEmpty else { return }
     let all = waiting.map { (partition: $0, writes: exchange(&$0.unwritten, with: [])) }
     waiting = []
+    mustNotBeOvertaken = false
     let (open, closed) = (all.filter { $0.partition.closure == nil }, all.filter { $0.partition.closure != nil })
     defer { for (partition, writes) in closed { Self.finish(writes, of: partition, partition.closure) } }
     guard let first = open.first?.partition else { return }

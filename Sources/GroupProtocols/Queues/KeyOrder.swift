@@ -4,7 +4,7 @@ import ReplicatedState
 
 /// Stands for a record's key. Two keys with one hash are only ordered more strictly than they need to be.
 package struct KeyHash: Hashable, Sendable {
-  private let value: UInt64
+  let value: UInt64
 
   /// FNV-1a, because Swift's own hash differs between runs, and a simulation must replay.
   package init(_ key: ByteBuffer) {
@@ -25,6 +25,8 @@ struct KeyOrder: Sendable {
   /// The number of records that wait behind another one.
   var blockedCount: Int { links.count - lastOfKey.count }
 
+  func key(at offset: Offset) -> KeyHash? { links[offset]?.key }
+
   func contains(_ key: KeyHash) -> Bool { lastOfKey[key] != nil }
 
   /// - Returns: whether the record is the first of its key.
@@ -37,15 +39,19 @@ struct KeyOrder: Sendable {
 
   /// - Returns: the records that are the first of their keys now.
   mutating func finish(_ offsets: Range<Offset>) -> [UnfinishedRange] {
-    guard !links.isEmpty else { return [] }
-    // A hole may span billions of offsets.
-    let finished =
-      offsets.length > links.count
-      ? links.keys.filter(offsets.contains).sorted() : (0..<offsets.length).map { offsets.lowerBound.advanced(by: $0) }
-    return finished.compactMap { offset in
+    links.keys(in: offsets).compactMap { offset in
       guard let link = links.removeValue(forKey: offset) else { return nil }
       if link.next == nil { lastOfKey[link.key] = nil }
       return link.next.map { UnfinishedRange(Range(only: $0.offset), $0.state) }
     }
+  }
+}
+
+extension Dictionary where Key == Offset {
+  /// Returns the keys that lie in the range, in ascending order.
+  func keys(in offsets: Range<Offset>) -> [Offset] {
+    // A hole may span billions of offsets.
+    if offsets.length > count { return keys.filter(offsets.contains).sorted() }
+    return (0..<offsets.length).lazy.map { offsets.lowerBound.advanced(by: $0) }.filter { self[$0] != nil }
   }
 }

@@ -40,9 +40,15 @@ extension SharePartition {
       }
     case .reject: return locks.remove(offsets, of: worker).map { retire($0, .rejected) }
     case .renew:
-      restartLocks(offsets, of: worker, at: now)
-      guard writesLocks else { return [] }
-      return [transition(offsets, to: .renewed(worker, milliseconds: settings.lockMilliseconds), from: .renewal)]
+      let renewed = restartLocks(offsets, of: worker, at: now)
+      return writesLocks ? renewed.flatMap(renewing) : []
+    }
+  }
+
+  private func renewing(_ lock: RecordLocks.Lock) -> [Transition] {
+    guard lock.isStored else { return storing(lock, from: .renewal) }
+    return storedDurations(of: lock.offsets).map { offsets, milliseconds in
+      Transition(step: QueueStep(offsets, .renewed(lock.worker, milliseconds: milliseconds)), origin: .renewal)
     }
   }
 
@@ -66,12 +72,16 @@ extension SharePartition {
     }
   }
 
-  mutating func restartLocks(_ offsets: Range<Offset>, of worker: WorkerID, at now: NIODeadline) {
-    for var lock in locks.remove(offsets, of: worker) {
+  /// - Returns: the locks as they were before.
+  @discardableResult
+  mutating func restartLocks(_ offsets: Range<Offset>, of worker: WorkerID, at now: NIODeadline) -> [RecordLocks.Lock] {
+    let held = locks.remove(offsets, of: worker)
+    for var lock in held {
       lock.deadline = now + settings.lockDuration
       lock.isInterrupted = false
       locks.insert(lock)
     }
+    return held
   }
 
   mutating func release(_ lock: RecordLocks.Lock, backoffMilliseconds: UInt32?) -> Transition {

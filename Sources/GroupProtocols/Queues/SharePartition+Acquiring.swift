@@ -59,7 +59,7 @@ extension SharePartition {
 
   /// Returns the records that the next worker gets, if they exist. The shell has to read from their first offset.
   package func nextToOffer(_ intake: Intake) -> UnfinishedRange? {
-    guard lockedCount < settings.maximumLocks, unknownKeys.isEmpty, !settings.isPaused else { return nil }
+    guard lockedCount < settings.maximumLocks, !unknownKeys.holdsUpAllKeys, !settings.isPaused else { return nil }
     return ready.first ?? (settings.hasKeyOrder ? nil : newRecords(intake))
   }
 
@@ -111,7 +111,7 @@ extension SharePartition {
       } else {
         acquired.append(UnfinishedRange(offsets, state))
       }
-      transitions.append(lock(UnfinishedRange(offsets, state), for: demand.worker))
+      transitions += lock(UnfinishedRange(offsets, state), for: demand.worker)
     }
     return (acquired, transitions)
   }
@@ -122,16 +122,13 @@ extension SharePartition {
     return UnfinishedRange(offsets, offered.state)
   }
 
-  private mutating func lock(_ range: UnfinishedRange, for worker: WorkerID) -> Transition {
+  private mutating func lock(_ range: UnfinishedRange, for worker: WorkerID) -> [Transition] {
     let lock = RecordLocks.Lock(
-      worker: worker, offsets: range.offsets, deliveries: range.state.deliveries, deadline: .distantFuture)
+      worker: worker, offsets: range.offsets, deliveries: range.state.deliveries, deadline: .distantFuture,
+      isStored: writesLocks)
     locks.insert(lock)
-    var state = range.state
-    if writesLocks {
-      state.holder = worker
-      state.backoffMilliseconds = settings.lockMilliseconds
-    }
-    return transition(range.offsets, to: .unfinished(state), from: .delivery(lock))
+    if writesLocks { return storing(lock, from: .delivery(lock)) }
+    return [transition(range.offsets, to: .unfinished(range.state), from: .delivery(lock))]
   }
 
   /// A record that kills its workers must not take its neighbors to the dead letters. So as in Kafka, each failure from half the
@@ -176,7 +173,7 @@ extension SharePartition {
   // MARK: Key order
 
   /// The number of records that wait behind their keys.
-  package var blockedCount: Int { order.blockedCount }
+  package var blockedCount: Int { order.blockedCount + unknownKeys.waitingCount }
 
   /// Whether so many records wait behind their keys that no later ones are read.
   package func isHeldUpByKeys(hasAmpleSpace: Bool) -> Bool {
@@ -213,8 +210,11 @@ extension SharePartition {
     guard hasRecords else { return [finish(UnfinishedRange(offsets, range.state), as: .skipped)] }
     for distance in 0..<offsets.length {
       let offset = offsets.lowerBound.advanced(by: distance)
-      if let key = keyAt(offset), !order.append(offset, range.state, key: key) { continue }
-      restore(UnfinishedRange(Range(only: offset), range.state))
+      let record = UnfinishedRange(Range(only: offset), range.state)
+      if let key = keyAt(offset), !order.append(offset, range.state, key: key) || unknownKeys.holdUp(record, key: key) {
+        continue
+      }
+      restore(record)
     }
     return []
   }

@@ -1,34 +1,56 @@
-import LogFormat
+package import LogFormat
 import NIOCore
 import PlantedFaults
 package import ReplicatedState
 
 /// The locks that an earlier leader has granted, and others whose workers the server has cut off.
 extension SharePartition {
-  /// With key order, the inherited locks whose keys are not known. Any other record might have one of those keys.
-  struct UnknownKeys: Sendable {
-    /// The records that have yet to be read.
-    var unread = UnfinishedRanges()
-    /// Those that are still locked. One that compaction or retention has removed stays here until its lock ends.
-    var locked = UnfinishedRanges()
-
-    var isEmpty: Bool { unread.isEmpty && locked.isEmpty }
-  }
-
   /// A worker could neither renew nor acknowledge while there was no leader, so it gets this much longer. That also covers the
   /// difference between two clocks.
   private static let inheritedLockGrace = TimeAmount.seconds(10)
 
   mutating func inherit(_ range: UnfinishedRange, from worker: WorkerID, now: NIODeadline, time: Timestamp) {
-    let whole = max(settings.lockDuration, .milliseconds(Int64(range.state.backoffMilliseconds)))
-    let left = min(whole, .microseconds(range.state.backoffMicroseconds(leftAt: time)) + Self.inheritedLockGrace)
+    let tag = KeyTag(storedMilliseconds: range.state.backoffMilliseconds, settings: settings)
+    var state = range.state
+    if tag != nil { state.backoffMilliseconds = settings.lockMilliseconds }
+    let whole = max(settings.lockDuration, .milliseconds(Int64(state.backoffMilliseconds)))
+    let left = min(whole, .microseconds(state.backoffMicroseconds(leftAt: time)) + Self.inheritedLockGrace)
     locks.insert(
       .init(
         worker: worker, offsets: range.offsets, deliveries: range.state.deliveries, deadline: now + left,
         isInterrupted: true))
     guard settings.hasKeyOrder, !PlantedQueueFault.lockedKeysForgotten.isPlanted else { return }
-    unknownKeys.unread.insert(range)
-    unknownKeys.locked.insert(range)
+    unknownKeys.insert(range, tag: tag)
+  }
+
+  /// The first running job for which all other keys wait, because its own cannot be told apart from them.
+  package var jobHoldingUpAllKeys: Offset? {
+    unknownKeys.unread.isEmpty ? unknownKeys.untagged.first?.offsets.lowerBound : nil
+  }
+
+  /// Returns the durations with which the locks of these records are stored for the next leader.
+  func storedDurations(of offsets: Range<Offset>) -> [(offsets: Range<Offset>, milliseconds: UInt32)] {
+    guard settings.hasKeyOrder else { return [(offsets, settings.lockMilliseconds)] }
+    return (0..<offsets.length).map { distance in
+      let offset = offsets.lowerBound.advanced(by: distance)
+      let isUntagged = unknownKeys.untagged.first(from: offset)?.offsets.lowerBound == offset
+      let tag = unknownKeys.tags[offset] ?? KeyTag(order.key(at: offset))
+      return (Range(only: offset), isUntagged ? settings.lockMilliseconds : tag.storedMilliseconds(settings))
+    }
+  }
+
+  /// Returns the transitions that put a lock into the table.
+  func storing(_ lock: RecordLocks.Lock, from origin: Transition.Origin) -> [Transition] {
+    storedDurations(of: lock.offsets).map { offsets, milliseconds in
+      var state = UnfinishedRange.State(deliveries: lock.deliveries, backoffMilliseconds: milliseconds)
+      state.holder = lock.worker
+      return Transition(step: QueueStep(offsets, .unfinished(state)), origin: origin)
+    }
+  }
+
+  /// Call it when the keys of these records have been read, or their locks have ended.
+  mutating func stopWaiting(forKeysOf offsets: Range<Offset>) {
+    for range in unknownKeys.removeLocks(offsets) { restore(range) }
   }
 
   /// Makes inherited records the first of their keys, even before requeued ones with lower offsets.
@@ -41,7 +63,7 @@ extension SharePartition {
         if order.contains(key) { continue }
         _ = order.append(offset, .init(), key: key)
       }
-      unknownKeys.locked.remove(Range(only: offset))
+      stopWaiting(forKeysOf: Range(only: offset))
     }
   }
 

@@ -23,6 +23,11 @@ package struct SharePartition: Sendable {
 
     package let step: QueueStep
     let origin: Origin
+
+    /// Whether it renews a lock that the table may lack. Unlike other renewals, it would undo a verdict that overtook it.
+    package var restatesLock: Bool {
+      if case (.renewal, .unfinished) = (origin, step.outcome) { true } else { false }
+    }
   }
 
   struct Backoff: Comparable {
@@ -137,14 +142,14 @@ package struct SharePartition: Sendable {
       let offsets = transition.step.offsets
       switch (transition.origin, transition.step.outcome) {
       case (.delivery(let lock), _): restartLocks(offsets, of: lock.worker, at: now)
-      case (_, .renewed): break
+      case (.renewal, _), (_, .renewed): break
       case (_, .finished):
         reasons.remove(offsets)
         unknownKeys.unread.remove(offsets)
-        unknownKeys.locked.remove(offsets)
+        stopWaiting(forKeysOf: offsets)
         for range in order.finish(offsets) { restore(range) }
       case (_, .unfinished(let state)):
-        unknownKeys.locked.remove(offsets)
+        stopWaiting(forKeysOf: offsets)
         let backoff = TimeAmount.milliseconds(Int64(state.backoffMilliseconds))
         enqueue(UnfinishedRange(offsets, state), until: backoff > .zero ? now + backoff : nil)
       }

@@ -19,8 +19,10 @@ extension QueueProgress {
     for range in ranges {
       if end < range.offsets.lowerBound { steps.append(QueueStep(end..<range.offsets.lowerBound, .finished(.skipped))) }
       var state = range.state
-      // Rounding up keeps a retry from coming early.
-      state.backoffMilliseconds = UInt32((state.backoffMicroseconds(leftAt: time) + 999) / 1000)
+      // Rounding up keeps a retry from coming early. A lock begins anew, because its duration tells its key.
+      if state.holder == nil {
+        state.backoffMilliseconds = UInt32((state.backoffMicroseconds(leftAt: time) + 999) / 1000)
+      }
       steps.append(QueueStep(range.offsets, .unfinished(state)))
       end = range.offsets.upperBound
     }
