@@ -4,6 +4,9 @@ import NIOCore
 import ReplicatedState
 import Testing
 
+/// In milliseconds.
+private let hour: Int64 = 3_600_000
+
 private func offsets(_ range: Range<Int>) -> Range<Offset> {
   Offset(UInt64(range.lowerBound))..<Offset(UInt64(range.upperBound))
 }
@@ -17,19 +20,31 @@ private final class Leader {
   var keys = ""
   var refusesWrites = false
   var freeRecords = Int.max
+  /// The wall clock is ahead of the monotonic one by so many milliseconds.
+  var clockError: Int64 = 0
+  var knowsTime = true
+  var leastAge: Duration?
   private var milliseconds: Int64 = 0
 
   init(_ settings: [GroupSetting: String] = [:]) {
     let written = Dictionary(uniqueKeysWithValues: settings.map { ($0.key.rawValue, $0.value) })
     core = SharePartition(
-      table, settings: GroupSettings(written), now: .uptimeNanoseconds(0), time: Timestamp(milliseconds: 0))
+      table, settings: GroupSettings(written),
+      clock: QueueClock(now: .uptimeNanoseconds(0), time: Timestamp(milliseconds: 0)))
   }
 
   var now: NIODeadline { .uptimeNanoseconds(0) + .milliseconds(milliseconds) }
+  var time: Timestamp { Timestamp(milliseconds: milliseconds + clockError) }
+
+  var clock: QueueClock {
+    var clock = QueueClock(now: now, time: knowsTime ? time : nil)
+    if let leastAge { clock.leastAge = { _ in leastAge } }
+    return clock
+  }
 
   func write(_ transitions: [SharePartition.Transition]) {
     if refusesWrites { return core.refused(transitions) }
-    for transition in transitions { table.apply(transition.step, at: Timestamp(milliseconds: milliseconds)) }
+    for transition in transitions { table.apply(transition.step, at: time) }
     core.committed(transitions, at: now)
   }
 
@@ -37,7 +52,7 @@ private final class Leader {
   @discardableResult
   func receive(_ count: Int = 100, by worker: UInt64 = 1, completesBatch: Bool = false) -> String {
     var intake = SharePartition.Intake(end: layout.offsets.upperBound, records: freeRecords)
-    intake.time = Timestamp(milliseconds: milliseconds)
+    intake.time = time
     let hashes: [KeyHash?] = keys.map { $0 == "-" ? nil : KeyHash(ByteBuffer(string: String($0))) }
     while let range = core.nextToExamine(intake, wanted: count) {
       write(core.examine(range, in: layout, intake) { hashes[Int($0.rawValue)] })
@@ -62,11 +77,11 @@ private final class Leader {
 
   func wait(_ time: Int64, start: UInt64 = 0) {
     milliseconds += time
+    core.setClock(clock)
     write(core.expire(at: now, start: Offset(start)))
   }
 
   func requeue(_ numbers: UInt64...) {
-    let time = Timestamp(milliseconds: milliseconds)
     let (start, steps) = table.requeuing(numbers.map { Offset($0) }, at: time)
     table = QueueProgress(start: start)
     for step in steps { table.apply(step, at: time) }
@@ -76,8 +91,8 @@ private final class Leader {
   func failOver(clockSkew: Int64 = 0) {
     let writesLocks = core.writesLocks
     defer { core.writesLocks = writesLocks }
-    core = SharePartition(
-      table, settings: core.settings, now: now, time: Timestamp(milliseconds: milliseconds + clockSkew))
+    clockError += clockSkew
+    core = SharePartition(table, settings: core.settings, clock: clock)
   }
 }
 
@@ -328,6 +343,45 @@ struct SharePartitionTests {
       leader.failOver()
       leader.wait(time)
       #expect(leader.receive() == expected)
+    }
+  }
+
+  /// The errors of the clock, and the running time that a postponement and a job's own time then take, are in hours.
+  @Test(
+    arguments: [([8], 2, 2), ([-5], 10, 15), ([8, 0], 10, 10), ([-720, 0], 10, 10)] as [([Int64], Int64, Int64)],
+    [false, true])
+  func waitsFollowStepsOfTheClock(row: (errors: [Int64], postponed: Int64, timed: Int64), failsOver: Bool) {
+    for isTimed in [false, true] {
+      let leader = Leader()
+      leader.layout.runs = [offsets(0..<1)]
+      if isTimed { leader.layout.times = [(Offset(0), .at(Timestamp(milliseconds: 10 * hour)))] }
+      leader.receive()
+      if !isTimed { leader.acknowledge(0..<1, .postpone(delayMilliseconds: UInt32(10 * hour))) }
+      for error in row.errors {
+        leader.clockError = error * hour
+        if failsOver { leader.failOver() } else { leader.wait(0) }
+      }
+      leader.wait((isTimed ? row.timed : row.postponed) * hour - 1)
+      #expect(leader.receive() == "")
+      leader.wait(2)
+      #expect(leader.receive() == "0..<1#1")
+    }
+  }
+
+  @Test(arguments: [0, -720 * hour], [false, true])
+  func anElectionRestartsNoWaitThoughTheClockWasSetBackOrIsKnownLate(skew: Int64, knowsTime: Bool) {
+    let leader = Leader([.lockDuration: "\(2 * hour)"])
+    leader.core.writesLocks = true
+    leader.receive()
+    leader.acknowledge(0..<1, .release(delayMilliseconds: UInt32(2 * hour)))
+    leader.wait(hour)
+    leader.knowsTime = knowsTime
+    leader.failOver(clockSkew: skew)
+    leader.knowsTime = true
+    leader.leastAge = .milliseconds(hour)
+    for (time, expected) in [(0, ""), (hour - 1, ""), (1, "0..<1#2"), (10_000, "1..<10#1")] {
+      leader.wait(time)
+      #expect(leader.receive(by: 2) == expected)
     }
   }
 

@@ -30,7 +30,7 @@ extension QueueHandle {
         else { continue }
         let core = partition.core
         locked += core.lockedJobs(limit: limit + 1 - locked.count, at: partition.now).map { (partition.name, $0) }
-        retrying += core.retryingJobs(in: progress, limit: limit + 1 - retrying.count, at: log.environment.time).map {
+        retrying += core.retryingJobs(in: progress, limit: limit + 1 - retrying.count, at: log.queueClock).map {
           (partition.name, $0)
         }
       }

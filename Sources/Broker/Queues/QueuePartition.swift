@@ -52,10 +52,7 @@ final class QueuePartition {
     coordinator: QueueCoordinator
   ) {
     (self.queue, self.name, self.reader, self.coordinator) = (queue, name, reader, coordinator)
-    let environment = coordinator.log.environment
-    // Until a quorum's clocks are known, no part of a backoff counts as over.
-    let time = coordinator.log.quorumTime?.timestamp ?? .distantPast
-    core = SharePartition(progress, settings: queue.settings, now: environment.now, time: time)
+    core = SharePartition(progress, settings: queue.settings, clock: coordinator.log.queueClock)
     core.writesLocks = coordinator.log.clusterVersion.has(.lastingLocks)
     chargedRecords = core.unfinishedCount
     reader.wake = { [self] deadline in wake(at: deadline) }
@@ -177,6 +174,9 @@ final class QueuePartition {
     guard let extent = reader.partition.extent else { return dismissWaiters(.partitionDeleted) }
     name = coordinator.name(of: number) ?? name
     core.writesLocks = coordinator.log.clusterVersion.has(.lastingLocks)
+    let clock = coordinator.log.queueClock
+    core.setClock(clock)
+    reader.note(end: extent.end, delay: core.settings.delayMilliseconds, at: clock)
     if let retry = writeFailure?.retry {
       guard now >= retry else { return wake(at: retry) }
       // An empty write finds out whether the failure is over.

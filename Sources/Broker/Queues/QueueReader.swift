@@ -30,8 +30,10 @@ final class QueueReader {
   private var slots: [QueueReads.Slot] = []
   private var (isReading, isSearching) = (false, false)
   private var (nextRead, nextSearch) = (NIODeadline.distantPast, NIODeadline.distantPast)
-  /// The records before this offset have waited for a delay of so many milliseconds.
-  private var matured = (end: Offset(0), delay: Int64(0))
+  /// The records before this offset have waited for the delay, as the search at that reading of the clocks has found.
+  private var matured: (end: Offset, clock: QueueClock)?
+  /// One wrong append time stops a search, and would hold up all later records.
+  private var seenEnds = SeenEnds(delayMilliseconds: 0)
   /// Whether the read in flight may bring records that compaction had removed before the last search.
   private var isReadOutdated = false
   /// The error of the last read or search, if it failed.
@@ -117,26 +119,40 @@ final class QueueReader {
 
   // MARK: Delay
 
+  /// Call it before ``end(afterDelay:next:end:)``, and also while no worker waits.
+  func note(end: Offset, delay: Int64, at clock: QueueClock) {
+    let isNewDelay = seenEnds.delayMilliseconds != delay
+    if isNewDelay { seenEnds = SeenEnds(delayMilliseconds: delay) }
+    guard delay > 0 else { return }
+    seenEnds.note(end: end, at: clock.now)
+    if isNewDelay || matured.map({ clock.hasStepped(since: $0.clock) }) == true {
+      matured = nil
+      nextSearch = .distantPast
+    }
+  }
+
   /// Returns the end of the records that were appended at least `delay` milliseconds ago, as far as it is known. Once `next` has
   /// reached that, it searches again.
   func end(afterDelay delay: Int64, next: Offset, end: Offset) -> Offset {
     guard delay > 0 else { return end }
-    if matured.delay != delay { (matured, nextSearch) = ((Offset(0), delay), .distantPast) }
-    if next >= matured.end, next < end, !isSearching {
+    if next >= maturedEnd, next < end, !isSearching {
       if environment.now < nextSearch { wake?(nextSearch) } else { search(delay: delay, from: next) }
     }
-    return min(matured.end, end)
+    return min(maturedEnd, end)
   }
 
+  private var maturedEnd: Offset { matured?.end ?? Offset(0) }
+
   private func search(delay: Int64, from offset: Offset) {
-    guard let now = partition.log.quorumTime else {
+    let clock = partition.log.queueClock
+    guard let now = clock.time else {
       nextSearch = environment.now + .milliseconds(Self.searchIntervals.lowerBound)
       wake?(nextSearch)
       return
     }
     isSearching = true
     reads.whenFree(isStored: partition.isStored(offset)) { [self] done in
-      let time = now.timestamp.advanced(by: .milliseconds(-delay))
+      let time = now.advanced(by: .milliseconds(-delay))
       partition.offset(at: time).assumeIsolated().whenComplete { [self] result in
         environment.eventLoop.assumeIsolated().execute(done)
         isSearching = false
@@ -144,13 +160,15 @@ final class QueueReader {
         let interval = min(max(delay / Self.searchesPerDelay, bounds.lowerBound), bounds.upperBound)
         nextSearch = environment.now + .milliseconds(interval)
         switch result {
+        case .success where delay != seenEnds.delayMilliseconds: nextSearch = .distantPast
         case .success(let end):
           // The search passes over records that compaction has removed, however young they are. An earlier read may still have them.
-          if end > matured.end, isCompacted {
+          if end > maturedEnd, isCompacted {
             dropWindows(before: Offset(.max))
             isReadOutdated = true
           }
-          (matured, failure) = ((end, delay), nil)
+          matured = (max(end, seenEnds.dueEnd), clock)
+          failure = nil
         case .failure(let error): failure = .timeNotFound(error)
         }
         wake?(nil)

@@ -9,18 +9,31 @@ extension SharePartition {
   /// difference between two clocks.
   private static let inheritedLockGrace = TimeAmount.seconds(10)
 
-  mutating func inherit(_ range: UnfinishedRange, from worker: WorkerID, now: NIODeadline, time: Timestamp) {
+  mutating func inherit(_ range: UnfinishedRange, from worker: WorkerID) {
     let tag = KeyTag(storedMilliseconds: range.state.backoffMilliseconds, settings: settings)
     var state = range.state
     if tag != nil { state.backoffMilliseconds = settings.lockMilliseconds }
     let whole = max(settings.lockDuration, .milliseconds(Int64(state.backoffMilliseconds)))
-    let left = min(whole, .microseconds(state.backoffMicroseconds(leftAt: time)) + Self.inheritedLockGrace)
+    let deadline = clock.now + min(whole, clock.rest(of: state) + Self.inheritedLockGrace)
+    if clock.leastAge == nil { undatedLocks.append((UnfinishedRange(range.offsets, state), deadline)) }
     locks.insert(
       .init(
-        worker: worker, offsets: range.offsets, deliveries: range.state.deliveries, deadline: now + left,
+        worker: worker, offsets: range.offsets, deliveries: range.state.deliveries, deadline: deadline,
         isInterrupted: true))
     guard settings.hasKeyOrder, !PlantedQueueFault.lockedKeysForgotten.isPlanted else { return }
     unknownKeys.insert(range, tag: tag)
+  }
+
+  /// Shortens the locks that were inherited before the clocks were known, unless they have been renewed since.
+  mutating func dateInheritedLocks() {
+    for (range, deadline) in exchange(&undatedLocks, with: []) {
+      guard let worker = range.state.holder else { continue }
+      let dated = min(deadline, clock.now + clock.rest(of: range.state) + Self.inheritedLockGrace)
+      for var lock in locks.remove(range.offsets, of: worker) {
+        if lock.isInterrupted, lock.deadline == deadline { lock.deadline = dated }
+        locks.insert(lock)
+      }
+    }
   }
 
   /// The first running job for which all other keys wait, because its own cannot be told apart from them.

@@ -41,7 +41,7 @@ extension SharePartition {
   }
 
   /// It reads the table, because the backoffs in memory are in no order.
-  package func retryingJobs(in progress: QueueProgress, limit: Int, at time: Timestamp) -> [OpenJob] {
+  package func retryingJobs(in progress: QueueProgress, limit: Int, at clock: QueueClock) -> [OpenJob] {
     guard limit > 0 else { return [] }
     var unlocked = progress.unfinished
     for lock in locks.sorted { unlocked.remove(lock.offsets) }
@@ -49,7 +49,7 @@ extension SharePartition {
     for range in unlocked where range.state != .init() && range.state.holder == nil {
       jobs += OpenJob.each(
         of: range.offsets.limited(to: limit - jobs.count), range.state.retirement == nil ? .retrying : .retired,
-        deliveries: range.state.deliveries, remaining: .microseconds(range.state.backoffMicroseconds(leftAt: time)))
+        deliveries: range.state.deliveries, remaining: clock.rest(of: range.state))
       if jobs.count == limit { break }
     }
     return jobs

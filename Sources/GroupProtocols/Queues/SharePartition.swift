@@ -1,4 +1,3 @@
-import HeapModule
 package import LogFormat
 package import NIOCore
 import PlantedFaults
@@ -30,13 +29,6 @@ package struct SharePartition: Sendable {
     }
   }
 
-  struct Backoff: Comparable {
-    var deadline: NIODeadline
-    var range: UnfinishedRange
-
-    static func < (left: Self, right: Self) -> Bool { left.deadline < right.deadline }
-  }
-
   /// Key order and isolation cannot change: the shell loads the partition anew for that.
   package var settings: GroupSettings
   /// Whether the cluster's version has locks in the log.
@@ -49,7 +41,6 @@ package struct SharePartition: Sendable {
   /// The records that wait for their dead letters.
   package private(set) var retired = UnfinishedRanges()
   package internal(set) var reasons = FailureReasons()
-  package private(set) var backoffCount = 0
   /// The records whose verdicts wait for an append. They count as locked, because its refusal gives the locks back.
   package var reservedLocks = 0
   /// With key order, the records from the table whose keys have not been read yet.
@@ -59,14 +50,19 @@ package struct SharePartition: Sendable {
   var unknownKeys = UnknownKeys()
   /// The failing records that were last found together. All their parts are sized by the whole.
   var suspects = Offset(0)..<Offset(0)
-  private var backoffs = Heap<Backoff>()
-  /// No record in backoff is before this offset, so the heap is searched only once retention has passed it.
-  private var backoffFloor = Offset(.max)
-  /// Both clocks at one moment, to convert the times of the table.
-  private let loadedAt: (now: NIODeadline, time: Timestamp)
+  /// The inherited locks as the table had them, until the clocks tell how much of them is left.
+  var undatedLocks: [(range: UnfinishedRange, deadline: NIODeadline)] = []
+  private var backoffs = Backoffs()
+  /// The latest reading, and the one at which all deadlines were last computed.
+  private(set) var clock: QueueClock
+  private var scheduledBy: QueueClock
+  private let loadedAt: NIODeadline
 
-  package init(_ progress: QueueProgress, settings: GroupSettings, now: NIODeadline, time: Timestamp) {
-    (self.settings, loadedAt) = (settings, (now, time))
+  package init(_ progress: QueueProgress, settings: GroupSettings, clock: QueueClock) {
+    self.settings = settings
+    self.clock = clock
+    scheduledBy = clock
+    loadedAt = clock.now
     (next, unfinishedCount) = (progress.next, progress.unfinished.recordCount)
     if PlantedQueueFault.startOffsetOnly.isPlanted {
       (next, unfinishedCount) = (progress.start, 0)
@@ -77,7 +73,7 @@ package struct SharePartition: Sendable {
         if PlantedQueueFault.locksForgotten.isPlanted {
           enqueue(range)
         } else {
-          inherit(range, from: worker, now: now, time: time)
+          inherit(range, from: worker)
         }
       } else if settings.hasKeyOrder, !PlantedQueueFault.keysForgotten.isPlanted {
         unexamined.insert(range)
@@ -88,11 +84,22 @@ package struct SharePartition: Sendable {
   }
 
   package var lockedCount: Int { locks.recordCount + reservedLocks }
+  package var backoffCount: Int { backoffs.recordCount }
 
   /// The time at which ``expire(at:start:)`` has something to do, at the earliest.
-  package var deadline: NIODeadline { min(locks.earliestDeadline, backoffs.min?.deadline ?? .distantFuture) }
+  package var deadline: NIODeadline { min(locks.earliestDeadline, backoffs.earliestDeadline) }
 
   // MARK: Time and retention
+
+  /// Call it before ``expire(at:start:)``. A step of the wall clock moves backoffs. It ends no lock, because a worker may
+  /// have slept with the server.
+  package mutating func setClock(_ reading: QueueClock) {
+    clock = reading
+    guard reading.hasStepped(since: scheduledBy) else { return }
+    scheduledBy = reading
+    backoffs.reschedule(at: reading.now, rest: reading.rest)
+    dateInheritedLocks()
+  }
 
   /// Ends the locks and backoffs that are over, and finishes the records that retention has removed. A worker keeps such a record
   /// until its lock ends.
@@ -102,12 +109,9 @@ package struct SharePartition: Sendable {
     var transitions = locks.removeExpired(at: now).map {
       $0.isInterrupted ? postpone($0, milliseconds: 0) : release($0, backoffMilliseconds: nil)
     }
-    while let backoff = backoffs.min, backoff.deadline <= now {
-      backoffs.removeMin()
-      backoffCount -= backoff.range.offsets.length
-      enqueue(backoff.range)
-    }
-    if backoffFloor < start { endBackoffs(before: start) }
+    while let range = backoffs.popDue(at: now) { enqueue(range) }
+    // A removed record would otherwise hold up its key, and count against the limits, for up to two weeks.
+    for range in backoffs.remove(before: start) { enqueue(range) }
     let removed = Offset(0)..<start
     unknownKeys.unread.remove(removed)
     var expired = retired.remove(removed) + unexamined.remove(removed)
@@ -116,18 +120,6 @@ package struct SharePartition: Sendable {
     for range in expired { transitions.append(finish(range, as: .expired)) }
     if settings.deadLetterTopic == nil { transitions += finishRetired(Offset(0)..<next, as: .dropped) }
     return transitions
-  }
-
-  /// A removed record would otherwise hold up its key, and count against the limits, for up to two weeks.
-  private mutating func endBackoffs(before start: Offset) {
-    let all = backoffs.unordered
-    (backoffs, backoffCount, backoffFloor) = (Heap(), 0, Offset(.max))
-    for backoff in all {
-      let (offsets, state) = (backoff.range.offsets, backoff.range.state)
-      let cut = min(max(start, offsets.lowerBound), offsets.upperBound)
-      if offsets.lowerBound < cut { enqueue(UnfinishedRange(offsets.lowerBound..<cut, state)) }
-      if cut < offsets.upperBound { enqueue(UnfinishedRange(cut..<offsets.upperBound, state), until: backoff.deadline) }
-    }
   }
 
   /// The shell writes a ``QueueStep/Ending/deadLetter`` in one entry with the dead letters.
@@ -148,9 +140,10 @@ package struct SharePartition: Sendable {
         unknownKeys.unread.remove(offsets)
         stopWaiting(forKeysOf: offsets)
         for range in order.finish(offsets) { restore(range) }
-      case (_, .unfinished(let state)):
+      case (_, .unfinished(var state)):
         stopWaiting(forKeysOf: offsets)
         let backoff = TimeAmount.milliseconds(Int64(state.backoffMilliseconds))
+        if let time = clock.time(at: now) { state.backoffStart = time } else { state.backoffMilliseconds = 0 }
         enqueue(UnfinishedRange(offsets, state), until: backoff > .zero ? now + backoff : nil)
       }
     }
@@ -206,18 +199,19 @@ package struct SharePartition: Sendable {
 
   /// Enqueues records with the state that the table had for them, and the rest of their backoff.
   mutating func restore(_ range: UnfinishedRange) {
-    let left = range.state.backoffMicroseconds(leftAt: loadedAt.time)
-    enqueue(range, until: left > 0 ? loadedAt.now + .microseconds(left) : nil)
+    let rest = clock.rest(of: range.state)
+    let latest = loadedAt + .milliseconds(Int64(range.state.backoffMilliseconds))
+    enqueue(range, until: rest > .zero ? min(clock.now + rest, latest) : nil, atLatest: latest)
   }
 
-  private mutating func enqueue(_ range: UnfinishedRange, until deadline: NIODeadline? = nil) {
+  private mutating func enqueue(
+    _ range: UnfinishedRange, until deadline: NIODeadline? = nil, atLatest latest: NIODeadline? = nil
+  ) {
     let deliveries = range.state.deliveries
     let retirement = range.state.retirement ?? (deliveries >= settings.deliveryLimit ? .deliveryLimit : nil)
-    let range = UnfinishedRange(range.offsets, .init(deliveries: deliveries, retirement: retirement))
-    if retirement != nil { return retired.insert(range) }
-    guard let deadline else { return ready.insert(range) }
-    backoffs.insert(Backoff(deadline: deadline, range: range))
-    backoffCount += range.offsets.length
-    backoffFloor = min(backoffFloor, range.offsets.lowerBound)
+    let undated = UnfinishedRange(range.offsets, .init(deliveries: deliveries, retirement: retirement))
+    if retirement != nil { return retired.insert(undated) }
+    guard let deadline else { return ready.insert(undated) }
+    backoffs.insert(.init(range: range, deadline: deadline, latestDeadline: latest ?? deadline))
   }
 }

@@ -8,10 +8,12 @@ import pathlib
 import shutil
 import sys
 import tempfile
+import time
 
 import pytest
 
 import stored_queues
+from clocks import WrongClock
 from cluster import eventually
 from mirror_clusters import Site
 from stored_queues import HOLD, JOBS, SCRIPTS, Server, logctl, start_s3
@@ -19,6 +21,9 @@ from stored_queues import HOLD, JOBS, SCRIPTS, Server, logctl, start_s3
 GOLDEN = SCRIPTS.parent / "Golden/5"
 # The last checkpoint has the changes of the first period, and the entries after it those at the end of the second.
 PERIODS = ["early", "late"]
+# The time of the last entry, in seconds since 1970, and the duration of the locks.
+WRITTEN_AT = 1_798_896_793
+LOCK_SECONDS = 3600
 
 
 def schemas(period):
@@ -78,7 +83,10 @@ def test_a_log_of_version_5_and_its_archive_open_whole(tmp_path, is_restored):
         else:
             shutil.copytree(GOLDEN / "killed", data)
         assert "in object storage only" in logctl(f"log verify {data}")
-        server = Server(site, data, "restored" if is_restored else "logs", s3)
+        clock = WrongClock(tmp_path)
+        if not is_restored:
+            clock.set(WRITTEN_AT + LOCK_SECONDS / 2 - time.time())
+        server = Server(site, data, "restored" if is_restored else "logs", s3 | clock.environment)
         assert server.logctl("consume --topic jobs").splitlines() == JOBS
         subjects = server.logctl("schemas list")
         assert "hidden" not in subjects and "purged" not in subjects
@@ -90,8 +98,11 @@ def test_a_log_of_version_5_and_its_archive_open_whole(tmp_path, is_restored):
             assert "FULL_TRANSITIVE" in settings and "READONLY" in settings
             with pytest.raises(AssertionError, match="schema"):
                 server.logctl(f"produce --topic {period} unframed")
-            # The lock of the first job ends as the files grow older.
-            assert set(server.receive(period, 2)) in ({0, 1}, {1, 2})
+            jobs = map(json.loads, server.logctl(f"queues jobs {period} --format json").splitlines())
+            locks = {job["offset"]: job["remaining_milliseconds"] / 1000 for job in jobs if job["state"] == "locked"}
+            # A restore ends all locks.
+            assert locks == ({} if is_restored else {0: pytest.approx(LOCK_SECONDS / 2, rel=0.2)})
+            assert set(server.receive(period, 2)) == ({0, 1} if is_restored else {1, 2})
         assert register(server, "new", "json", "{}") > 8
         assert server.stop() == 0
 

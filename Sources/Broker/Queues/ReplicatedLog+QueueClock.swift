@@ -1,0 +1,9 @@
+import GroupProtocols
+import LogFormat
+import ReplicaInterface
+
+extension ReplicatedLog {
+  var queueClock: QueueClock {
+    QueueClock(now: environment.now, time: quorumTime?.timestamp)
+  }
+}
