@@ -100,7 +100,7 @@ enum QueueAnswers {
     }
 
     init(_ report: QueueReport.Partition) {
-      (topic, partition, problem) = (report.name.topic, report.name.index, report.activity.problem)
+      (topic, partition, problem) = (report.name.topic, report.name.index, report.problem)
       (start, end) = (report.start.rawValue, report.end.rawValue)
       counts = QueueAnswers.counts(of: [report])
       oldestAge = report.oldestAge.map { Int($0 / .milliseconds(1)) }

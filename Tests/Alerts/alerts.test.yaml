@@ -303,6 +303,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'proglog_queue_blocked{queue="blocked"}', values: 1x10 0x20}
+      - {series: 'proglog_queue_held_bytes{queue="holding",topic="jobs",partition="0"}', values: 9000000x10 stale}
       - {series: 'proglog_queue_blocked{queue="well"}', values: 0x4 1 1 0x25}
       - {series: 'proglog_queue_finished_records_total{queue="well",outcome="accepted"}', values: 0+100x30}
       - {series: 'proglog_queue_finished_records_total{pod="log-0",queue="well",outcome="dead_letter"}', values: 7x2 stale}
@@ -316,6 +317,7 @@ tests:
         expr: count by (alertname, queue) (ALERTS{alertstate="firing", queue!=""})
         exp_samples:
           - {labels: '{alertname="ProgLogQueueBlocked", queue="blocked"}', value: 1}
+          - {labels: '{alertname="ProgLogQueueHoldsSpace", queue="holding"}', value: 1}
           - {labels: '{alertname="ProgLogQueueDeadLetters", queue="failing"}', value: 1}
           - {labels: '{alertname="ProgLogQueueLostRecords", queue="losing"}', value: 2}
       - {eval_time: 20m, expr: 'ALERTS{queue!=""}', exp_samples: []}

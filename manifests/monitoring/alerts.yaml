@@ -298,6 +298,16 @@ groups:
           summary: "Queue {{ $labels.queue }} of {{ $labels.job }} cannot deliver records or write dead letters."
           description: "logctl queues describe shows the cause and the remedy."
           runbook_url: "docs/operations.md#proglogqueueblocked"
+      - alert: ProgLogQueueHoldsSpace
+        expr: |
+          max by (namespace, job, queue, topic) (last_over_time(proglog_queue_held_bytes[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.queue }} of {{ $labels.job }} keeps {{ $value | humanize1024 }}B of finished jobs in topic {{ $labels.topic }} from being deleted."
+          description: "They will fill the disk. logctl queues describe names the job that holds them, and the remedy."
+          runbook_url: "docs/operations.md#proglogqueueholdsspace"
       # These counters come from the log, so a new leader goes on with them. increase() would miss the records around an election.
       - alert: ProgLogQueueDeadLetters
         expr: |

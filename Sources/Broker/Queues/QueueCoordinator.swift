@@ -1,4 +1,5 @@
 import Basics
+import CommitLog
 import GroupProtocols
 import LogFormat
 import Logging
@@ -21,6 +22,7 @@ final class ActiveQueue {
   /// Each request begins with another partition, so that none of them starves.
   var requestCount = 0
   var problemThrottle = LogThrottle(interval: .minutes(5))
+  var heldSpaceThrottle = LogThrottle(interval: .hours(1))
 
   init(name: String) { self.name = name }
 
@@ -43,6 +45,7 @@ final class QueueCoordinator {
   private let logger: Logger
   private(set) var queues: [ExactText: ActiveQueue] = [:]
   private(set) var hasEnded = false
+  private(set) var heldSpace: [HeldSpace] = []
   private var scheduled: [QueuePartition] = []
   private var receives: [QueueReceive] = []
   private var isTurnScheduled = false
@@ -178,6 +181,20 @@ final class QueueCoordinator {
     log.proposeTurn()
     checkLeadership()
     writer.flush()
+  }
+
+  // MARK: Held space
+
+  /// Replaces the warnings, and returns them.
+  func warn(of held: [HeldJobs]) -> [HeldSpace] {
+    let known = Set(heldSpace.map(\.jobs.partition))
+    heldSpace = held.compactMap { jobs in name(of: jobs.partition).map { HeldSpace(name: $0, jobs: jobs) } }
+    for space in heldSpace where !known.contains(space.jobs.partition) {
+      guard queue(space.queue)?.heldSpaceThrottle.admit(at: log.environment.now) != nil else { continue }
+      logger.warning(
+        "finished jobs are filling the disk", metadata: ["queue": "\(space.queue)", "why": "\(space.problem)"])
+    }
+    return heldSpace
   }
 
   // MARK: Sweeps

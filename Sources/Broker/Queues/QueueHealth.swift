@@ -11,7 +11,7 @@ extension QueueReport {
   /// The largest ``Partition/oldestAge``; nil if any of them is not known.
   package var oldestAge: Duration? { Self.oldestAge(in: partitions) }
 
-  /// The problem of the first partition that has one.
+  /// The reason why the first blocked partition is blocked.
   package var problem: String? { partitions.first { $0.activity.problem != nil }?.activity.problem }
 
   static func oldestAge(in partitions: [Partition]) -> Duration? {
@@ -31,8 +31,10 @@ extension Queues {
   /// A full disk blocks all queues at once, and a status must stay short.
   private static let maximumProblems = 5
 
-  /// A sentence for each of the first blocked queues, for the cluster's status. It is empty unless this node leads.
-  package var problems: [String] {
+  /// The sentences about queues in the cluster's status. There are none unless this node leads.
+  package var problems: [String] { blockages + (coordinator?.heldSpace.map(\.problem) ?? []) }
+
+  private var blockages: [String] {
     let blocked = (coordinator?.queues ?? [:]).filter { _, queue in
       queue.partitions.values.contains { $0.problem != nil }
     }

@@ -1,3 +1,4 @@
+import CommitLog
 package import GroupProtocols
 package import LogFormat
 import ReplicaInterface
@@ -28,6 +29,10 @@ package struct QueueReport: Sendable {
     package var activity: Activity
     /// The estimated age of the first unfinished record. It is zero if there is none, and nil while it is not known.
     package var oldestAge: Duration?
+    var heldSpace: HeldSpace?
+
+    /// The reason why the partition is blocked, or else a warning that it fills the disk.
+    package var problem: String? { activity.problem ?? heldSpace?.problem }
 
     /// The records that wait for a worker, their delay or their key.
     package var waiting: Int { max(0, unfinished - activity.locked - activity.inBackoff - activity.retired) }
@@ -51,6 +56,7 @@ package struct QueueSnapshot: Sendable {
   fileprivate let ages: (any QueueAges)?
   fileprivate var activities: [ExactText: [PartitionNumber: QueueReport.Activity]] = [:]
   fileprivate var members: [ExactText: Int] = [:]
+  fileprivate var heldSpace: [HeldSpace] = []
 
   /// The names of the queues, sorted.
   package var names: [String] { table.groups.filter(\.value.isQueue).map(\.key).sorted().map(\.text) }
@@ -73,7 +79,8 @@ package struct QueueSnapshot: Sendable {
             number: number, name: PartitionName(topic: topic.name.rawValue, index: index),
             start: max(progress.start, extent.start), end: extent.end,
             unfinished: progress.unfinished.recordCount + (next..<extent.end).length, totals: progress.totals,
-            activity: activities?[number] ?? QueueReport.Activity()))
+            activity: activities?[number] ?? QueueReport.Activity(),
+            heldSpace: heldSpace.first { $0.jobs.partition == number && $0.queue == name }))
       }
     }
     return report.dated(by: ages, at: time)
@@ -90,6 +97,7 @@ extension Queues {
     else { return nil }
     var snapshot = QueueSnapshot(
       table: table, topics: topics, logExtent: logExtent, time: log.environment.time, ages: ages.withLock { $0 })
+    snapshot.heldSpace = coordinator?.heldSpace ?? []
     let active = coordinator?.queues ?? [:]
     for queue in names?.compactMap({ active[ExactText($0)] }) ?? Array(active.values) {
       if !queue.members.isEmpty { snapshot.members[ExactText(queue.name)] = queue.members.count }

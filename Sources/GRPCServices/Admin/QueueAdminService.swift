@@ -145,7 +145,7 @@ extension Proglog_Admin_V1_Queue {
       .with {
         ($0.topic, $0.partition) = (partition.name.topic, UInt32(partition.name.index))
         ($0.startOffset, $0.endOffset) = (partition.start.rawValue, partition.end.rawValue)
-        ($0.counts, $0.problem) = (.init(VisibleQueue.Counts([partition])), partition.activity.problem ?? "")
+        ($0.counts, $0.problem) = (.init(VisibleQueue.Counts([partition])), partition.problem ?? "")
         if let age = partition.oldestAge { $0.oldestAgeMilliseconds = UInt64(max(0, age / .milliseconds(1))) }
       }
     }

@@ -173,6 +173,7 @@ struct NodeService: Service {
           limit: configuration.maximumMetricSeries, logger: logger))
     }
     services.append(MirrorMetricsService(broker: broker))
+    services.append(HeldSpaceService(broker: broker))
     let uploads = OpenConnections()
     services.append(LinkShareService(replica: replica, clients: keeper, uploads: uploads))
     services.append(LeadershipService(replica: replica, timeout: configuration.shutdownTimeout / 2))

@@ -177,6 +177,7 @@ enum MetricDescriptions {
     .init("proglog_schema_share_bytes", "Bytes of the schema registry that a team may use."),
     .init("proglog_schema_violations_total", "Records that did not fit the schemas of their topic."),
     .init("proglog_queue_paused", "1 if a queue is paused; on the leader."),
+    .init("proglog_queue_held_bytes", "Finished jobs that a queue keeps from being deleted, once they fill the disk."),
     .init("proglog_queue_blocked", "1 if a queue cannot deliver records or write dead letters; on the leader."),
     .init("proglog_metrics_omitted", "Topics, groups and queues that have no series because of max-metric-series."),
     .init("proglog_metrics_timed_out", "1 if this scrape lacks topics and groups because the node took too long."),

@@ -50,7 +50,7 @@ public struct QueueDescription: Sendable, Hashable {
   public let counts: Counts
   /// The greatest age in any partition.
   public let oldestAge: Duration?
-  /// The first problem of any partition.
+  /// The problem of the first partition that is blocked.
   public let problem: String?
   /// The number of Kafka's share consumers. Other workers are not members.
   public let memberCount: Int

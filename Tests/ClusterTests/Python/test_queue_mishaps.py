@@ -1,6 +1,7 @@
-"""Jobs under wrong clocks, and locks across restarts, against one real node."""
+"""Jobs under wrong clocks, locks across restarts, and jobs that hold space, against one real node."""
 
 import contextlib
+import re
 import time
 
 import pytest
@@ -10,6 +11,7 @@ from cluster import eventually
 from programs import PROGRAMS
 from queue_clients import HTTPQueue, Node
 from queue_workers import values
+from small_disk import small_disk
 
 HOUR = 3600
 DAY = 24 * HOUR
@@ -139,3 +141,37 @@ def test_a_lock_from_version_4_lasts_once_it_is_renewed_in_version_5(start):
     restart(node)
     assert values(queue.take()) == ["not renewed"]
     assert queue.settle(renewed) == []
+
+
+def test_a_job_that_keeps_finished_ones_is_named_early_with_a_remedy_that_works():
+    flags = (
+        "--max-store-bytes=1MiB",
+        "--max-record-bytes=64KiB",
+        "--max-batch-bytes=256KiB",
+        "--retention-interval=200ms",
+    )
+    with small_disk(64 << 20) as disk, Node(PROGRAMS, f"--data-dir={disk}/data", *flags) as node:
+
+        def problems():
+            return node.admin("Admin/GetStatus").get("queue_problems", [])
+
+        queue = create(node, "reminders", "--time-header=at", "--delete-finished")
+        schedule(queue, "next year", 365 * DAY)
+        for _ in range(25):
+            node.produce("reminders", *["x" * 50_000] * 4)
+            queue.settle(queue.take(4))
+        (problem,) = eventually("the status warns", problems, every=0.2)
+        print(problem)
+        assert 'queue "reminders" has not finished the job at offset 0' in problem
+        assert b"the job at offset 0" in node.logctl("queues", "describe", "reminders")
+        assert not queue.describe().get("problem"), "the queue is not blocked"
+        gauge = 'proglog_queue_held_bytes{partition="0",queue="reminders",topic="reminders"}'
+        eventually("the gauge is set", lambda: node.metric(gauge, 0) > 2 << 20)
+        node.logctl(*re.search("'logctl (topics trim .*?)'", problem)[1].split(), "--yes")
+        eventually(
+            "the finished jobs go",
+            lambda: int(node.call("log.v2.Log/FindOffset", topic="reminders", earliest=True).get("offset", 0)) > 100,
+            every=0.2,
+        )
+        eventually("the warning ends", lambda: not problems(), every=0.2)
+        assert len(node.log_lines("finished jobs are filling the disk")) == 1

@@ -310,6 +310,16 @@ spec:
             summary: {{ `Queue {{ $labels.queue }} of {{ $labels.job }} cannot deliver records or write dead letters.` | quote }}
             description: {{ `logctl queues describe shows the cause and the remedy.` | quote }}
             runbook_url: {{ print $runbooks "#proglogqueueblocked" | quote }}
+        - alert: ProgLogQueueHoldsSpace
+          expr: |
+            max by (namespace, job, queue, topic) (last_over_time(proglog_queue_held_bytes[2m])) > 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: {{ `Queue {{ $labels.queue }} of {{ $labels.job }} keeps {{ $value | humanize1024 }}B of finished jobs in topic {{ $labels.topic }} from being deleted.` | quote }}
+            description: {{ `They will fill the disk. logctl queues describe names the job that holds them, and the remedy.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogqueueholdsspace" | quote }}
         # These counters come from the log, so a new leader goes on with them. increase() would miss the records around an election.
         - alert: ProgLogQueueDeadLetters
           expr: |
