@@ -610,8 +610,8 @@ let allTargets: [Target] =
     .testTarget(
       name: "ReplicaTests",
       dependencies: [
-        "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "Telemetry", nioCore,
-        nioPosix, logging, tracing,
+        "Basics", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "Telemetry",
+        nioCore, nioPosix, logging, tracing,
       ], swiftSettings: swiftSettings),
     .testTarget(
       name: "GroupProtocolsTests",

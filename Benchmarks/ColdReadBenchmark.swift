@@ -81,7 +81,7 @@ struct ColdReadBenchmark: Benchmark {
     var survey = LogSurvey()
     while true {
       _ = try keeper.keep(log.derivedState)
-      try survey.update(log, log.derivedState, end: log.flushedEnd, now: .now)
+      try survey.update(log, log.derivedState, end: log.flushedEnd, ages: Ages(at: .now))
       let verdict = log.derivedState.manifest.pending?.verdict(on: [keeper.report], quorum: 1, waitsForAll: false)
       let entries =
         verdict.map { [.mergeChange($0, timestamp: .now)] } ?? MergePlanner(survey, limits, now: .now).plan.entries

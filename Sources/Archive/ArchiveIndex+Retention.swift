@@ -9,15 +9,15 @@ extension ArchiveIndex {
   /// Bases go first, and what they name only once a later listing lacks them, so a restore that has begun gets that long to finish.
   ///
   /// - Parameter oldestFiles: those of the first base. A file made before it that it lacks was replaced, and no later base can name it.
-  func garbage(before horizon: Timestamp, oldestFiles: [MergedFile], now: Timestamp = .distantFuture) -> [String] {
+  func garbage(before horizon: Timestamp, oldestFiles: [MergedFile], ages: Ages = .faceValue) -> [String] {
     guard let oldest = bases.first, let start = bases.map(\.entries.lowerBound).min(), restorableUntil != nil
     else { return [] }
-    let firstKept = firstKeptBase(for: horizon, now: now)
+    let firstKept = firstKeptBase(for: horizon, ages: ages)
     // A base before the first one may just not be listed yet, unless it would be too old anyway.
-    let hasExpired = oldest.time <= horizon
+    let hasExpired = ages.date(of: oldest.time) <= horizon
     // A piece that is about to be trimmed stands in for no other.
     var whole = self
-    whole.remove(Set(overhanging(before: horizon).map { key($0.piece.name) }))
+    whole.remove(Set(overhanging(before: horizon, ages: ages).map { key($0.piece.name) }))
     let superseded = whole.superseded
     var names = bases[..<firstKept].map(\.name)
     names += pieces.filter { superseded.contains($0) || (hasExpired && $0.entries.upperBound < start) }.map(\.name)
@@ -31,30 +31,27 @@ extension ArchiveIndex {
 
   /// Pieces that a restore needs and that begin with expired entries, each with the piece that replaces it. Nothing else would ever
   /// delete those entries while the first base stays, as it does on an idle cluster.
-  func overhanging(before horizon: Timestamp) -> [(piece: Piece, trimmed: Piece)] {
-    guard let start = expiredEnd(before: horizon) else { return [] }
+  func overhanging(before horizon: Timestamp, ages: Ages) -> [(piece: Piece, trimmed: Piece)] {
+    guard let start = expiredEnd(before: horizon, ages: ages) else { return [] }
     return pieces.prefix { $0.entries.lowerBound < start }.filter { $0.entries.upperBound >= start }.map {
       ($0, Piece(entries: start..<$0.entries.upperBound, until: $0.until))
     }
   }
 
   /// Whether a base or entries are left that no restore to `horizon` or later needs.
-  func hasExpiredObjects(before horizon: Timestamp) -> Bool {
-    guard let start = expiredEnd(before: horizon) else { return false }
+  func hasExpiredObjects(before horizon: Timestamp, ages: Ages) -> Bool {
+    guard let start = expiredEnd(before: horizon, ages: ages) else { return false }
     return pieces.first.map { $0.entries.lowerBound < start } == true
-      || firstKeptBase(for: horizon, now: .distantFuture) > 0
+      || firstKeptBase(for: horizon, ages: ages) > 0
   }
 
-  /// The base of a clock that was behind must not make those before it expire, and that of one that was ahead must not keep them.
-  private func firstKeptBase(for horizon: Timestamp, now: Timestamp) -> Int {
-    bases.prefix { $0.time <= horizon || $0.time > now.believable }.lastIndex {
-      $0.time <= horizon && reach(of: $0) != nil
-    } ?? 0
+  private func firstKeptBase(for horizon: Timestamp, ages: Ages) -> Int {
+    bases.prefix { ages.date(of: $0.time) <= horizon }.lastIndex { reach(of: $0) != nil } ?? 0
   }
 
   /// No base needs the entries before this. nil: an earlier base may just not be listed yet.
-  private func expiredEnd(before horizon: Timestamp) -> LogIndex? {
-    guard let oldest = bases.first, oldest.time <= horizon, restorableUntil != nil else { return nil }
+  private func expiredEnd(before horizon: Timestamp, ages: Ages) -> LogIndex? {
+    guard let oldest = bases.first, ages.date(of: oldest.time) <= horizon, restorableUntil != nil else { return nil }
     return bases.map(\.entries.lowerBound).min()
   }
 

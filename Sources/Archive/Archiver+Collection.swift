@@ -1,7 +1,7 @@
 import Basics
 import CommitLog
 package import LogFormat
-import ReplicatedState
+package import ReplicatedState
 import Synchronization
 
 /// Deleting what has expired, and joining small pieces.
@@ -15,9 +15,9 @@ extension Archiver {
   }
 
   /// Whether objects that may hold removed records should have been deleted by now.
-  package func isErasureOverdue(now: Timestamp) -> Bool {
+  package func isErasureOverdue(now: Timestamp, ages: Ages = .faceValue) -> Bool {
     guard let erasure = limits.erasure else { return false }
-    return index.hasExpiredObjects(before: now.advanced(by: .zero - retention - erasure.collectionDeadline))
+    return index.hasExpiredObjects(before: now.advanced(by: .zero - retention - erasure.collectionDeadline), ages: ages)
   }
 
   /// The cluster's other folders that may hold records whose deadline has passed. Nothing is deleted there without proof.
@@ -36,8 +36,10 @@ extension Archiver {
 
   /// Deletes what retention no longer needs, and joins small pieces; the next collection deletes those. Not while a base is being
   /// uploaded.
-  package func collect(at time: QuorumTime) async throws {
-    let now = time.timestamp
+  ///
+  /// - Parameter report: Is told when moments can no longer be restored.
+  package func collect(by ages: Ages, report: (Deletion) -> Void = { _ in }) async throws {
+    let now = ages.now
     let (folder, horizon) = (folder, now.advanced(by: .zero - retention))
     // Somebody may have deleted them, and a running copy keeps its own folder within its retention.
     for other in overdueFolders(now: now) {
@@ -51,17 +53,22 @@ extension Archiver {
     let markers = Self.markers(before: contents.start.lastTerm, in: folder, listing: listing)
     let expired = listing.keys.filter { key in
       guard unusable.contains(key) || key.hasPrefix(folder.key("damaged/")) else { return false }
-      return key.split(separator: "-").last.flatMap { Int64($0) }.map { $0 <= horizon.microseconds } == true
+      let time = key.split(separator: "-").last.flatMap { Int64($0) }.map { Timestamp(microseconds: $0) }
+      return time.map { ages.date(of: $0) <= horizon } == true
     }
     // The base names them too. But theirs may be the only copies, so one mistake must not be enough to delete them.
     let kept = Array(log.merged.storedFiles.keys)
     let runIndexes = RunIndexObjects(in: folder, listing: listing, stored: kept).obsolete.map { folder.key($0.name) }
     let garbage =
-      listed.garbage(before: horizon, oldestFiles: files + kept, now: now) + expired.sorted() + runIndexes + markers
-    let overhanging = listed.overhanging(before: horizon)
+      listed.garbage(before: horizon, oldestFiles: files + kept, ages: ages) + expired.sorted() + runIndexes + markers
+    let overhanging = listed.overhanging(before: horizon, ages: ages)
+    let bases = listed.bases.count
     retire(garbage, in: folder)
     listed.remove(Set(garbage))
     _ = try await garbage.map(width: limits.width) { [store] in try await store.delete($0) }
+    if listed.bases.count < bases {
+      report(Deletion(.backups(folder: folder.name, objects: garbage.count), by: .archiveRetention(limit: retention)))
+    }
     for (piece, trimmed) in overhanging {
       guard let entries = try await readOrDiscard(piece, from: folder) else { continue }
       try await put(trimmed, entries.filter { trimmed.entries.contains($0.index) }, to: folder)

@@ -1,5 +1,6 @@
 import KafkaProtocol
 package import LogFormat
+package import ReplicatedState
 
 /// The topics in which a group has offsets though none of its members subscribes to them, and since when. The log has no time for
 /// each offset, so the coordinator stores this with the group's members.
@@ -8,9 +9,9 @@ package struct LeftTopics: Equatable {
 
   /// - Parameter topics: those with offsets and without a subscriber now.
   /// - Returns: those that have been so for all of `retention`.
-  package mutating func expire(_ topics: Set<String>, now: Timestamp, retention: Duration) -> Set<String> {
-    since = Dictionary(uniqueKeysWithValues: topics.map { [since] in ($0, since[$0] ?? now) })
-    return Set(since.filter { $0.value.advanced(by: retention) <= now }.keys)
+  package mutating func expire(_ topics: Set<String>, ages: Ages, retention: Duration) -> Set<String> {
+    since = Dictionary(uniqueKeysWithValues: topics.map { [since] in ($0, since[$0] ?? ages.now) })
+    return Set(since.filter { ages.runningAge(of: $0.value) >= retention }.keys)
   }
 
   /// A commit starts the time again.

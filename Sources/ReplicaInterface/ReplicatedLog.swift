@@ -19,6 +19,8 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var leaderStatus: LeaderStatus { get }
   /// nil until the clocks of a quorum are known.
   var quorumTime: QuorumTime? { get }
+  /// It is nil until this node knows its log and the clocks of a quorum.
+  var ages: Ages? { get }
   var dataDirectory: String { get }
 
   /// Runs `action` once this node follows a leader or leads.

@@ -26,6 +26,7 @@ package struct Feature: Hashable, Sendable {
   package static let kafka4 = Feature("the requests of Kafka 4", since: .version3)
   package static let holdsInLog = Feature("holds and erasure in the log", since: .version4)
   package static let queues = Feature("queues and settings of groups", since: .version4)
+  package static let clockHistory = Feature("a history of the clocks in the log", since: .version4)
 
   package static let lastingLocks = Feature("locks that outlast a leader", since: .version5)
   package static let schemas = Feature("the schema registry", since: .version5)

@@ -54,7 +54,7 @@ extension ArchivedLog {
     while true {
       while try await !archiver.uploadEntries(before: end, asOf: now) {}
       var survey = LogSurvey()
-      try survey.update(log, log.derivedState, end: log.flushedEnd, now: now)
+      try survey.update(log, log.derivedState, end: log.flushedEnd, ages: Ages(at: now))
       let entries = MergePlanner(survey, limits, now: now).plan.entries
       guard !entries.isEmpty else { return manifest.files.filter { !before.contains($0) } }
       for entry in entries { try commit(entry) }

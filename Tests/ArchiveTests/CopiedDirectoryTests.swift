@@ -1,4 +1,5 @@
 import NIOCore
+import ReplicatedState
 import Testing
 
 @testable import Archive
@@ -33,7 +34,7 @@ import Testing
     try copy.log.removeSegments(before: Offset(.max))
     try await copy.upload(["later"])
     copy.wait(.seconds(30 * 86_400))
-    try await copy.archiver().collect(at: QuorumTime(ofOnlyVoter: copy.now))
+    try await copy.archiver().collect(by: Ages(at: copy.now))
     #expect(copy.findings == [.unproven(from: ArchiveFolder(name: "c"), to: ArchiveFolder(name: "c.2"))])
     #expect(copy.store.objects.filter { $0.key.hasPrefix("c/") } == before)
   }
@@ -67,7 +68,7 @@ import Testing
     for (node, folder) in [(original, "c.2"), (copy, "c.3")] {
       if restarts { node.restart() }
       node.wait(.seconds(30 * 86_400))
-      try await node.archiver().collect(at: QuorumTime(ofOnlyVoter: node.now))
+      try await node.archiver().collect(by: Ages(at: node.now))
       try await node.upload(["on its own"])
       #expect(try await node.archiver().folder.name == folder)
     }

@@ -33,7 +33,7 @@ import Testing
     var limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 4096)
     limits.pressure = .short
     var survey = LogSurvey()
-    try survey.update(node.log, node.log.derivedState, end: node.log.flushedEnd, now: node.now)
+    try survey.update(node.log, node.log.derivedState, end: node.log.flushedEnd, ages: Ages(at: node.now))
     for entry in MergePlanner(survey, limits, now: node.now).plan.entries { try node.commit(entry) }
     #expect(node.log.derivedState.topics.deletedTopics.map(\.name.rawValue) == ["b"])
   }

@@ -36,7 +36,7 @@ import Testing
       for _ in 0..<hours {
         node.wait(Self.hour)
         try await node.upload()
-        if collecting { try await node.archiver().collect(at: QuorumTime(ofOnlyVoter: node.now)) }
+        if collecting { try await node.archiver().collect(by: Ages(at: node.now)) }
       }
     }
     try await pass(hours: 4, collecting: true)

@@ -18,7 +18,7 @@ import Testing
       #expect(until.advanced(by: ArchiveIndex.idlePause) > node.now)
     }
     #expect(node.store.count(of: "PUT") <= 3 * 12 + 8)
-    try await node.archiver().collect(at: QuorumTime(ofOnlyVoter: node.now))
+    try await node.archiver().collect(by: Ages(at: node.now))
     #expect(node.store.keys("c/entries").count == 2)
   }
 
@@ -31,7 +31,7 @@ import Testing
       node.wait(.seconds(299))
     }
     node.wait(.seconds(3600))
-    for _ in 0..<2 { try await node.archiver().collect(at: QuorumTime(ofOnlyVoter: node.now)) }
+    for _ in 0..<2 { try await node.archiver().collect(by: Ages(at: node.now)) }
     #expect(node.store.keys("c/entries").count == 3 && node.findings.isEmpty)
     for count in [1, 7, 12, 13, 14, 36] {
       let restored = try await node.store.restore(to: times[count - 1])

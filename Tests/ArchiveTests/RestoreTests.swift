@@ -62,7 +62,7 @@ import Testing
     for value in values("value", 5) { try await node.upload([value]) }
     let restore = try Restore(await node.archiver().index, in: node.store, to: nil)
     node.wait(.seconds(3600))
-    for _ in 0..<2 { try await node.archiver().collect(at: QuorumTime(ofOnlyVoter: node.now)) }
+    for _ in 0..<2 { try await node.archiver().collect(by: Ages(at: node.now)) }
     #expect(node.store.keys("c/entries").count == 1)
     let log = try Log(directory: directory.path)
     #expect(try await restore.run(into: log).faults.isEmpty)

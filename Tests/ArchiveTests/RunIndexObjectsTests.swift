@@ -93,7 +93,7 @@ import Testing
     let node = try await tiered()
     #expect(try await restore(node) == 0)
     try await node.checkAndUpload()
-    try await node.archiver().collect(at: QuorumTime(ofOnlyVoter: node.now))
+    try await node.archiver().collect(by: Ages(at: node.now))
     #expect(node.findings.isEmpty && node.store.keys("c/runs/").count == 1)
   }
 
@@ -116,7 +116,7 @@ import Testing
     let node = try await tiered()
     let (kept, stale) = (node.store.keys("c/runs/"), "c/runs/00000000000000000001-00000000000000000002-2-7")
     node.store.objects[stale] = ByteBuffer(string: "old")
-    try await node.archiver().collect(at: QuorumTime(ofOnlyVoter: node.now))
+    try await node.archiver().collect(by: Ages(at: node.now))
     #expect(node.store.keys("c/runs/") == kept)
   }
 }

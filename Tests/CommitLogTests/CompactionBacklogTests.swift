@@ -52,7 +52,7 @@ import Testing
         try commit([.mergeChange(verdict, timestamp: Self.time)])
         continue
       }
-      try survey.update(log, log.derivedState, end: log.flushedEnd, now: Self.time)
+      try survey.update(log, log.derivedState, end: log.flushedEnd, ages: Ages(at: Self.time))
       let entries = MergePlanner(survey, limits, now: Self.time).plan.entries
       if entries.isEmpty { return (read / (segments * Self.segmentBytes), log.derivedState.manifest.files) }
       try commit(entries)

@@ -50,7 +50,7 @@ import Testing
 
   private func survey() throws -> LogSurvey {
     var survey = LogSurvey()
-    try survey.update(log, log.derivedState, end: log.flushedEnd, now: now)
+    try survey.update(log, log.derivedState, end: log.flushedEnd, ages: Ages(at: now))
     return survey
   }
 

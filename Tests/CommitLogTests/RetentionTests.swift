@@ -1,3 +1,4 @@
+import ReplicatedState
 import Testing
 
 @testable import CommitLog
@@ -35,7 +36,7 @@ struct RetentionTests {
   func start(bytes: UInt64?, age: Double?, now: Double, expected: UInt64) {
     let policy = RetentionPolicy(maximumBytes: bytes, maximumAge: age.map { .seconds($0) })
     #expect(
-      policy.start(of: segments, now: Timestamp(microseconds: Int64(now * 1_000_000))).nextOffset
+      policy.start(of: segments, ages: Ages(at: Timestamp(microseconds: Int64(now * 1_000_000)))).nextOffset
         == Offset(expected))
   }
 
@@ -47,15 +48,16 @@ struct RetentionTests {
     try log.flush()
     let policy = RetentionPolicy(maximumAge: .seconds(1))
     // Samples are appended at 1 s.
-    #expect(policy.start(of: try log.segments, now: Timestamp(microseconds: 1_500_000)).nextOffset == Offset(0))
-    let start = policy.start(of: try log.segments, now: Timestamp(microseconds: 2_500_000)).nextOffset
+    #expect(
+      policy.start(of: try log.segments, ages: Ages(at: Timestamp(microseconds: 1_500_000))).nextOffset == Offset(0))
+    let start = policy.start(of: try log.segments, ages: Ages(at: Timestamp(microseconds: 2_500_000))).nextOffset
     #expect(start == Offset(10))
     #expect(try log.removeSegments(before: start) == log.acceptedEnd)
     // Nothing is left to remove: no segment is begun again and again.
     let stores = try Files.names(directory.path, ".store")
     #expect(stores.count == 1)
     try log.removeSegments(
-      before: policy.start(of: try log.segments, now: Timestamp(microseconds: 9_000_000)).nextOffset)
+      before: policy.start(of: try log.segments, ages: Ages(at: Timestamp(microseconds: 9_000_000))).nextOffset)
     #expect(try Files.names(directory.path, ".store") == stores)
     #expect(throws: LogError.self) { try log.read(from: Offset(9), maximumBytes: 1) }
     try log.add(["after"])

@@ -74,7 +74,7 @@ final class TieredLog {
   }
 
   func surveyed() throws -> LogSurvey {
-    try survey.update(log, log.derivedState, end: log.flushedEnd, now: now)
+    try survey.update(log, log.derivedState, end: log.flushedEnd, ages: Ages(at: now))
     return survey
   }
 

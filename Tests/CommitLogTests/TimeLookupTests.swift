@@ -1,3 +1,4 @@
+import ReplicatedState
 import TestSupport
 import Testing
 
@@ -79,53 +80,47 @@ struct TimeLookupTests {
       // Records between 19 and 30 are found with the first that has a time again: nothing is missed.
       let expected = second == 30 ? 19 : second - 1
       #expect(
-        try log.offset(at: Timestamp(microseconds: Int64(second) * Self.second), now: now) == Offset(UInt64(expected)),
+        try log.offset(at: Timestamp(microseconds: Int64(second) * Self.second), ages: Ages(at: now))
+          == Offset(UInt64(expected)),
         "second \(second)")
     }
-    #expect(try log.offset(at: Timestamp(microseconds: 61 * Self.second), now: now) == Offset(60))
+    #expect(try log.offset(at: Timestamp(microseconds: 61 * Self.second), ages: Ages(at: now)) == Offset(60))
 
     let policy = RetentionPolicy(maximumAge: .seconds(20))
-    let start = policy.start(of: try log.segments(now: now), now: now).nextOffset
+    var history = ClockHistory()
+    history.run(until: Timestamp(microseconds: 20 * Self.second))
+    history.step(to: Timestamp(microseconds: 20 * Self.second + Self.twoYears), hold: nil)
+    history.run(until: Timestamp(microseconds: 30 * Self.second + Self.twoYears))
+    history.step(to: Timestamp(microseconds: 30 * Self.second), hold: nil)
+    let start = try start(of: log, by: policy, history, atSecond: 61)
     #expect(start > Offset(25) && start <= Offset(41), "records older than 20 s go, whole segments of them: \(start)")
-    let later = Timestamp(microseconds: 100 * Self.second)
-    #expect(policy.start(of: try log.segments(now: later), now: later).nextOffset == Offset(60))
+    #expect(try self.start(of: log, by: policy, history, atSecond: 100) == Offset(60))
     // By the clock that was ahead nothing is of the future.
     let ahead = Timestamp(microseconds: Self.twoYears)
-    #expect(try log.offset(at: Timestamp(microseconds: 40 * Self.second), now: ahead) == Offset(19))
+    #expect(try log.offset(at: Timestamp(microseconds: 40 * Self.second), ages: Ages(at: ahead)) == Offset(19))
   }
 
-  @Test("records whose time has not come are as old as what follows them, and for ever young when nothing does")
+  private func start(
+    of log: Log, by policy: RetentionPolicy, _ history: ClockHistory, atSecond second: Int64
+  ) throws -> Offset {
+    let now = Timestamp(microseconds: second * Self.second)
+    let ages = Ages(history, now: now, quorum: QuorumTime(ofOnlyVoter: now))
+    return policy.start(of: try log.segments(ages: ages), ages: ages).nextOffset
+  }
+
+  @Test("records whose time has not come age from when the clock went back")
   func newestAhead() throws {
     let directory = try TemporaryDirectory()
     let log = try Log(directory: directory.path, configuration: Self.configuration)
     try append([Self.second, Self.twoYears, Self.twoYears], to: log)
     let policy = RetentionPolicy(maximumAge: .seconds(20))
     let now = Timestamp(microseconds: 100 * Self.second)
-    #expect(policy.start(of: try log.segments(now: now), now: now).nextOffset == Offset(0))
-    #expect(try log.offset(at: now, now: now) == Offset(1))
-    #expect(
-      log.times
-        == LogTimes(latest: Timestamp(microseconds: Self.twoYears), newest: Timestamp(microseconds: Self.twoYears)))
-    try append([50 * Self.second], to: log)
-    #expect(policy.start(of: try log.segments(now: now), now: now).nextOffset == Offset(4))
-  }
-
-  @Test(
-    "a segment was finished when the next one that has a time was begun",
-    arguments: [
-      // First times of the segments, the newest of all, and for each segment by when it was finished.
-      ([10, 20, 30], 35, [20, 30, 35]),
-      ([10, 999, 30], 35, [30, 30, 35]),
-      ([10, 20, 999], 999, [20, nil, nil]),
-      // A clock that was behind makes nothing old.
-      ([10, 20, 1], 35, [20, 35, 35]),
-      ([999, 999], 1, [1, 1]),
-      ([nil], nil, [nil]),
-    ] as [([Int64?], Int64?, [Int64?])])
-  func segmentTimes(first: [Int64?], newest: Int64?, ends: [Int64?]) {
-    func times(_ values: [Int64?]) -> [Timestamp?] { values.map { $0.map { Timestamp(microseconds: $0) } } }
-    let segments = SegmentTimes(first: times(first), newest: times([newest])[0], limit: Timestamp(microseconds: 100))
-    #expect(segments.ends == times(ends))
+    var history = ClockHistory()
+    history.catchUp(with: log.times, origins: log.derivedState.termOrigins, before: Term(9))
+    history.resume(at: now, hold: nil)
+    #expect(try log.offset(at: now, ages: Ages(at: now)) == Offset(1))
+    #expect(try start(of: log, by: policy, history, atSecond: 120) == Offset(0))
+    #expect(try start(of: log, by: policy, history, atSecond: 121) == Offset(3))
   }
 
   @Test("what is not flushed is not found")

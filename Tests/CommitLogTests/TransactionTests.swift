@@ -219,7 +219,12 @@ import Testing
     #expect(try world.read(Self.first) == ["quick"])
     #expect(throws: TransactionRefusal.fenced) { try world.ask(.end(slow, commits: true)) }
     world.now = world.now.advanced(by: .seconds(8 * 86_400))
-    for name in world.state.transactions.overdue(at: world.now) { try world.ask(.expire, name) }
+    // An ID from before the clock went back has not been idle for a week.
+    #expect(world.state.transactions.expiries(by: Ages(at: world.now)).count == (step > .zero ? 2 : 1))
+    world.now = world.now.advanced(by: .seconds(365 * 86_400))
+    for case .transactionalID(let name) in world.state.transactions.expiries(by: Ages(at: world.now)).map(\.subject) {
+      try world.ask(.expire, name)
+    }
     #expect(world.state.transactions.sessions.isEmpty && world.state.transactions.byteCount == 0)
   }
 

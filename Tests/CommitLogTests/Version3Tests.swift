@@ -200,7 +200,7 @@ import Testing
   ) throws -> [TopicChange] {
     var (survey, limits) = (LogSurvey(), MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 64 << 10))
     change(&limits)
-    try survey.update(log, log.derivedState, end: log.flushedEnd, now: Self.start.advanced(by: age))
+    try survey.update(log, log.derivedState, end: log.flushedEnd, ages: Ages(at: Self.start.advanced(by: age)))
     return MergePlanner(survey, limits, now: Self.start.advanced(by: age)).plan.entries.compactMap(\.topicChange)
   }
 

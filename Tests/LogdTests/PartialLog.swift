@@ -29,6 +29,7 @@ extension PartialLog {
 
   var environment: any NodeEnvironment { SystemEnvironment(eventLoop: eventLoop, readers: .singleton) }
   var quorumTime: QuorumTime? { QuorumTime(ofOnlyVoter: .now) }
+  var ages: Ages? { Ages(at: .now) }
   var batchLimits: ProducerBatch.Limits { .init(maximumRecordBytes: 1, maximumBatchBytes: 1) }
   var termAsLeader: Term? { nil }
   var takesWrites: Bool { false }

@@ -44,6 +44,7 @@ import Testing
         clusterID: "c", members: Self.peers.map { Member(peer: $0, address: "", role: .voter) }),
       reports: Dictionary(uniqueKeysWithValues: Self.peers.map { ($0, report) }))
     observation.retention = RetentionStatus()
+    observation.retention?.ages = Ages(at: Self.time)
     return observation
   }
 
@@ -68,7 +69,7 @@ import Testing
       case .conclude(let change): change == .abandon ? "abandon" : "finish"
       case .reportDisagreement: "disagreement"
       case .plan: "plan"
-      case .commit(let entries): entries.isEmpty ? nil : "commit \(entries.count)"
+      case .commit(let entries, _): entries.isEmpty ? nil : "commit \(entries.count)"
       case .reportErasure: nil
       }
     }
@@ -118,33 +119,14 @@ import Testing
     #expect(limits.pressure == pressure)
   }
 
-  @Test(
-    "one wrong clock decides nothing", arguments: [([0, 0, 9999], 0), ([-9999, 5, 7], 5), ([9999, 1, -9999], 1)])
-  mutating func time(errors: [Int], expected: Int) throws {
+  @Test(arguments: [100, 10, 1] as [UInt64])
+  mutating func `Nothing is planned without a quorum's time, however short the space`(freeMebibytes: UInt64) throws {
     var observation = try observe()
-    for (peer, error) in zip(Self.peers, errors) {
-      observation.reports[peer]?.time = Self.time.advanced(by: .seconds(error))
-    }
-    let time = try request(observation).time
-    #expect(time == Self.time.advanced(by: .seconds(expected)))
-  }
-
-  @Test(
-    arguments: [
-      (-7200, true, 100, 0, true), (7200, true, 100, 0, true), (0, false, 100, 0, true),
-      (-7200, false, 100, -7200, false), (7200, false, 100, 0, false), (-7200, false, 10, -7200, true),
-    ] as [(Int, Bool, UInt64, Int, Bool)])
-  mutating func `A silent voter's clock settles a dispute, or merges wait while there is space`(
-    error: Int, isRemembered: Bool, freeMebibytes: UInt64, expected: Int, merges: Bool
-  ) throws {
-    var observation = try observe()
-    observation.reports[Self.peers[1]]?.time = Self.time.advanced(by: .seconds(error))
-    observation.reports[Self.peers[1]]?.freeBytes = freeMebibytes * Self.mebibyte
-    observation.reports[Self.peers[2]] = nil
-    if isRemembered { observation.rememberedTimes[Self.peers[2]] = Self.time }
-    let request = try request(observation)
-    #expect(request.time == Self.time.advanced(by: .seconds(expected)))
-    #expect((request.limits.spaceBytes > 0) == merges)
+    for peer in Self.peers { observation.reports[peer]?.freeBytes = freeMebibytes * Self.mebibyte }
+    let withTime = decide(observation)
+    observation.retention?.ages = nil
+    let withoutTime = decide(observation)
+    #expect(withTime.contains("plan") && !withoutTime.contains("plan"))
   }
 
   @Test(
@@ -223,6 +205,7 @@ import Testing
     let unknown = decide(merging) + decide(idle)
     #expect(unknown.isEmpty)
     var held = RetentionStatus()
+    held.ages = Ages(at: Self.time)
     held.isHeld = true
     (merging.retention, idle.retention) = (held, held)
     let (actions, limits) = (decide(merging), try request(idle).limits)

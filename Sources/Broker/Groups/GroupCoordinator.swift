@@ -13,9 +13,7 @@ import ReplicatedState
 /// Its state lasts for one term. A new leader starts from the log, and members continue there as they were.
 final class GroupCoordinator {
   private static let tickInterval = TimeAmount.milliseconds(100)
-  /// Kafka's `offsets.retention.minutes`.
-  private static let retention = Duration.seconds(7 * 24 * 3600)
-  /// Between looks for groups and offsets that nobody has used for so long.
+  /// Between looks for unused groups and offsets, unless their retention is shorter.
   private static let expiryInterval = TimeAmount.minutes(10)
   /// Between counts of the teams' bytes: how long it takes until a team can use space that was freed.
   private static let countInterval = TimeAmount.seconds(1)
@@ -350,9 +348,7 @@ final class GroupCoordinator {
     _ change: GroupChange, of name: String, _ completion: @escaping (Result<Command.Answer, Command.Failure>) -> Void
   ) {
     if case .delete = change {
-      groups[name] = nil
-      assigned.remove(name)
-      quota[ownerOf: name] = nil
+      unload(name)
       return log.submit(.group(name, change), completion: completion)
     }
     changesInFlight[name, default: 0] += 1
@@ -360,6 +356,12 @@ final class GroupCoordinator {
       self.changesInFlight[name] = self.changesInFlight[name].flatMap { $0 > 1 ? $0 - 1 : nil }
       completion(result)
     }
+  }
+
+  private func unload(_ name: String) {
+    groups[name] = nil
+    assigned.remove(name)
+    quota[ownerOf: name] = nil
   }
 
   // MARK: Carrying out
@@ -459,8 +461,10 @@ final class GroupCoordinator {
     if !isExpiringMembers { expireAssignedMembers() }
     takeBackClassicGroups()
     if now >= nextExpiry {
-      nextExpiry = now + Self.expiryInterval
-      if let time = control.nodeStatus.deletionTime { expire(at: time) }
+      let status = control.nodeStatus
+      let retention = status.retention.offsetsRetention
+      nextExpiry = now + min(Self.expiryInterval, TimeAmount(retention))
+      if let ages = status.deletionAges { expire(by: ages, after: retention) }
     }
     if now >= nextCount {
       nextCount = now + Self.countInterval
@@ -477,53 +481,54 @@ final class GroupCoordinator {
   }
 
   /// Deletes the groups that nobody has used for the retention, and the offsets in topics that a group left as long ago.
-  func expire(at time: QuorumTime) {
-    let now = time.timestamp
+  /// Nobody could use a cluster that was down, so only its running time counts.
+  func expire(by ages: Ages, after retention: Duration) {
     log.proposeTurn()
     for name in log.proposedGroups?.groups.keys.sorted() ?? [] {
+      var deletion: Deletion?
       if hasAssignedMembers(name) {
-        var expired: [PartitionNumber] = []
         assigned.use(name) { group, _ in
-          expired = expiredOffsets(of: name, outside: group.subscribedTopics, &group.header.leftTopics, at: now)
+          deletion = expiredOffsets(
+            of: name, outside: group.subscribedTopics, &group.header.leftTopics, ages, retention)
         } completion: { _ in
         }
-        forget(expired, of: name)
       } else if groups[name]?.isEmpty == false {
-        expireOffsets(of: name, at: now)
+        deletion = expiredOffsets(ofClassic: name, ages, retention)
       } else if let changedAt = log.proposedGroups?.groups[name]?.changedAt,
-        changedAt.advanced(by: Self.retention) < now
+        case let unused = ages.runningAge(of: changedAt), unused > retention
       {
-        submit(.delete, of: name) { _ in }
+        unload(name)
+        deletion = Deletion(.group(name), by: .disuse(unused, limit: retention))
       }
+      if let deletion { log.submit(.expiry(deletion)) { _ in } }
     }
   }
 
-  private func expireOffsets(of name: String, at now: Timestamp) {
+  private func expiredOffsets(ofClassic name: String, _ ages: Ages, _ retention: Duration) -> Deletion? {
     guard var group = groups[name], group.phase == .stable, !group.members.isEmpty,
       let subscribed = group.subscribedTopics
-    else { return }
+    else { return nil }
     let before = group.leftTopics
-    let expired = expiredOffsets(of: name, outside: subscribed, &group.leftTopics, at: now)
+    let deletion = expiredOffsets(of: name, outside: subscribed, &group.leftTopics, ages, retention)
     groups[name] = group
     if group.leftTopics != before { storeNotes(of: name) }
-    forget(expired, of: name)
+    return deletion
   }
 
   private func expiredOffsets(
-    of name: String, outside subscribed: Set<String>, _ leftTopics: inout LeftTopics, at now: Timestamp
-  ) -> [PartitionNumber] {
+    of name: String, outside subscribed: Set<String>, _ leftTopics: inout LeftTopics, _ ages: Ages,
+    _ retention: Duration
+  ) -> Deletion? {
     guard let known = log.proposedGroups?.groups[name].flatMap({ log.topics?.names(of: $0.offsets.keys) }) else {
-      return []
+      return nil
     }
     let left = Set(known.map(\.topic.rawValue)).subtracting(subscribed)
-    let expired = leftTopics.expire(left, now: now, retention: Self.retention)
-    let pending = expired.isEmpty ? [] : log.proposedTransactions?.pendingOffsets(of: name) ?? []
-    return known.filter { expired.contains($0.topic.rawValue) }.flatMap(\.partitions).map(\.number).filter {
+    let expired = leftTopics.expire(left, ages: ages, retention: retention)
+    guard let unused = expired.compactMap({ leftTopics.since[$0] }).map(ages.runningAge).min() else { return nil }
+    let pending = log.proposedTransactions?.pendingOffsets(of: name) ?? []
+    let partitions = known.filter { expired.contains($0.topic.rawValue) }.flatMap(\.partitions).map(\.number).filter {
       !pending.contains($0)
     }
-  }
-
-  private func forget(_ partitions: [PartitionNumber], of name: String) {
-    if !partitions.isEmpty { log.submit(.group(name, .forget(partitions))) { _ in } }
+    return partitions.isEmpty ? nil : Deletion(.offsets(group: name, partitions), by: .disuse(unused, limit: retention))
   }
 }

@@ -203,7 +203,7 @@ final class QueueCoordinator {
     guard log.environment.now >= nextSweep, let table = log.proposed(QueueTable.self) else { return }
     nextSweep = .distantFuture
     // Sorting by `String` is much quicker, and the order only has to be repeatable.
-    let names = table.groups.keys.map { $0.text }.sorted()
+    let names = table.names.map { $0.text }.sorted()
     turns.later { self.sweep(names[...]) }
   }
 

@@ -33,7 +33,7 @@ package struct ShareGroupAdmin {
       let listsAll = queues.gate.allows(.monitorCluster, to: admin.caller)
       let snapshot = { table }
       request.compute(rows: table.groups.count, from: snapshot) { table -> [String] in
-        table.groups.keys.sorted().map { $0.text }
+        table.names.sorted().map { $0.text }
       } then: { names in
         request.compactMap(names) { name -> GroupDescription? in
           guard listsAll || queues.gate.allows(.seeGroup, on: name, to: admin.caller) else { return nil }
@@ -115,7 +115,9 @@ extension Queues {
 
     package var rows: Int { table.groups.count }
     /// The names, sorted, without a check of access.
-    package var names: [String] { table.groups.filter { !$0.value.settings.isEmpty }.map(\.key).sorted().map(\.text) }
+    package var names: [String] {
+      table.names.filter { table.groups[$0]?.settings.isEmpty == false }.sorted().map(\.text)
+    }
   }
 
   package var configuredGroups: ConfiguredGroups {

@@ -98,16 +98,18 @@ extension Log {
 
   /// The first offset in merged files that was appended at `time` or later.
   func mergedOffset(
-    of partition: PartitionNumber, at time: Timestamp, in catalog: MergedCatalog
+    of partition: PartitionNumber, at time: Timestamp, ages: Ages, in catalog: MergedCatalog
   ) throws(LogError) -> Offset? {
     guard catalog.missing.isEmpty, isContiguous(with: catalog) else { throw .notFetchedYet }
+    let future = ages.now.believable
+    func isLate(_ appended: Timestamp) -> Bool { (appended > future ? ages.date(of: appended) : appended) >= time }
     var found: Offset?
     for location in catalog.locations(of: partition, from: Offset(0)) where found == nil {
       let run = catalog[location]
-      guard run.stored.run.times.upperBound >= time else { continue }
+      guard isLate(run.stored.run.times.upperBound) else { continue }
       _ = try merged.reading(run.file) { (reader) throws(LogError) in
         try reader.forEachBatch(of: run.stored, from: Offset(0)) { batch in
-          if batch.appendTime >= time { found = batch.offsets.lowerBound }
+          if isLate(batch.appendTime) { found = batch.offsets.lowerBound }
           return found == nil
         }
       }
@@ -115,16 +117,17 @@ extension Log {
     for (index, span) in catalog.spans(of: partition, from: Offset(0)) where span.times.upperBound >= time {
       guard span.offsets.lowerBound < found ?? Offset(.max) else { break }
       let runs = try merged.runs(of: span, in: index, catalog)
-      guard let run = runs.first(where: { $0.stored.run.bytes > 0 && $0.stored.run.times.upperBound >= time }) else {
+      guard let run = runs.first(where: { $0.stored.run.bytes > 0 && isLate($0.stored.run.times.upperBound) }) else {
         continue
       }
-      found = [found, try firstOffset(of: run, at: time)].compactMap(\.self).min()
+      found = [found, try firstOffset(of: run, where: isLate)].compactMap(\.self).min()
     }
     return found
   }
 
-  private func firstOffset(of run: LocatedRun, at time: Timestamp) throws(LogError) -> Offset? {
-    guard run.stored.run.times.lowerBound < time else { return run.stored.run.offsets.lowerBound }
-    return try merged.reading(run) { (reader) throws(LogError) in try reader.firstOffset(of: run.stored, at: time) }
+  private func firstOffset(of run: LocatedRun, where isLate: (Timestamp) -> Bool) throws(LogError) -> Offset? {
+    guard !isLate(run.stored.run.times.lowerBound) else { return run.stored.run.offsets.lowerBound }
+    return try merged.reading(run) { (reader) throws(LogError) in try reader.firstOffset(of: run.stored, where: isLate)
+    }
   }
 }

@@ -1,26 +1,25 @@
 package import LogFormat
+package import ReplicatedState
 
 extension Log {
   /// The offset of the first batch in the log that was appended at `time` or later, by the clocks of the leaders. The end of
   /// the log when there is none.
   ///
   /// A batch whose time has not come yet counts as appended when what follows it was.
-  ///
-  /// - Parameter now: by this node's clock.
-  package func offset(at time: Timestamp, now: Timestamp = .now) throws(LogError) -> Offset {
+  package func offset(at time: Timestamp, ages: Ages = Ages(at: .now)) throws(LogError) -> Offset {
     try withCatalog { (catalog) throws(LogError) in
-      if let offset = try mergedOffset(of: .log, at: time, in: catalog) { return offset }
-      return try locate(at: time, now: now).offset
+      if let offset = try mergedOffset(of: .log, at: time, ages: ages, in: catalog) { return offset }
+      return try locate(at: time, now: ages.now).offset
     }
   }
 
   /// The same for a partition; nil when nothing of it was appended then or later.
   package func offset(
-    of partition: PartitionNumber, at time: Timestamp, now: Timestamp = .now
+    of partition: PartitionNumber, at time: Timestamp, ages: Ages = Ages(at: .now)
   ) throws(LogError) -> Offset? {
     try withCatalog { (catalog) throws(LogError) in
-      if let offset = try mergedOffset(of: partition, at: time, in: catalog) { return offset }
-      return try offsetInSegments(of: partition, at: time, now: now)
+      if let offset = try mergedOffset(of: partition, at: time, ages: ages, in: catalog) { return offset }
+      return try offsetInSegments(of: partition, at: time, now: ages.now)
     }
   }
 
@@ -129,24 +128,28 @@ extension Log {
   }
 
   package var segments: [SegmentSummary] {
-    get throws(LogError) { try segments(now: .now) }
+    get throws(LogError) { try segments(ages: .faceValue) }
   }
 
-  /// The segments, the oldest first, with what is flushed of the last one. Reads from the disk when a leader's clock was ahead.
-  ///
-  /// - Parameter now: by this node's clock.
-  package func segments(now: Timestamp) throws(LogError) -> [SegmentSummary] {
+  /// The segments, the oldest first, with what is flushed of the last one. Reads from the disk if a clock has gone back.
+  package func segments(ages: Ages) throws(LogError) -> [SegmentSummary] {
     let view = try view()
-    let isBelievable = view.maximumAppendTime <= now.believable
-    let ends = isBelievable ? nil : try times(of: view, limit: now.believable).ends
-    return view.segments.indices.map { number in
+    return try view.segments.indices.map { (number) throws(LogError) in
       let segment = view.segments[number]
       let next = number + 1 < view.segments.count ? view.segments[number + 1] : nil
-      let latest = next?.header.maximumAppendTime ?? view.maximumAppendTime
-      let known = latest <= now.believable ? latest : ends?[number]
+      var last = next?.header.maximumAppendTime ?? view.maximumAppendTime
+      if ages.clockWentBack(after: last) {
+        let following = try (next == nil ? view.newestAppendTime : next?.firstAppendTime()) ?? ages.now
+        if let next, next !== view.segments.last { cache.used(next) }
+        // The maximum only dates the segment that ended when the clock went back.
+        let endsWithMaximum =
+          next != nil && last > segment.header.maximumAppendTime
+          && ages.age(of: last) - ages.age(of: following) <= QuorumTime.tolerance
+        if !endsWithMaximum { last = following }
+      }
       return SegmentSummary(
         start: segment.base, end: next?.base ?? view.flushed, bytes: segment.readableEnd.rawValue,
-        maximumAppendTime: known == Timestamp(microseconds: .min) ? nil : known)
+        maximumAppendTime: last == .distantPast ? nil : last)
     }
   }
 
@@ -157,19 +160,6 @@ extension Log {
       if segment !== view.segments.last { cache.used(segment) }
     }
     return SegmentTimes(first: first, newest: view.newestAppendTime, limit: limit)
-  }
-}
-
-/// By the clocks of the leaders.
-package struct LogTimes: Hashable, Sendable {
-  /// The latest append time of any batch that was ever in the log; nil for none.
-  package var latest: Timestamp?
-  /// The append time of the last batch; nil when the last segment has none.
-  package var newest: Timestamp?
-
-  package init(latest: Timestamp?, newest: Timestamp?) {
-    self.latest = latest
-    self.newest = newest
   }
 }
 
@@ -196,15 +186,6 @@ struct SegmentTimes: Equatable {
       latest = time
       times.append(time)
     }
-  }
-
-  /// By when the last batch of each segment had been appended; nil: not known.
-  var ends: [Timestamp?] {
-    var next: Timestamp?
-    return times.dropFirst().reversed().map { time in
-      next = time ?? next
-      return next
-    }.reversed()
   }
 
   /// Whether nothing tells when the batches of a segment were appended, so that there is no use in reading it.

@@ -97,10 +97,11 @@ package final class Log: Sendable {
   /// Where the log was flushed up to when it was opened, or since.
   package var flushed: Flushed { Flushed(end: flushedEnd) }
   /// The latest append time of all batches, and that of the last one.
-  package var times: LogTimes {
+  package var times: LogTail {
     published.withLock { view in
       let latest = view.maximumAppendTime
-      return LogTimes(latest: latest == Timestamp(microseconds: .min) ? nil : latest, newest: view.newestAppendTime)
+      return LogTail(
+        term: view.flushed.lastTerm, newest: view.newestAppendTime, latest: latest == .distantPast ? nil : latest)
     }
   }
   package var segmentCount: Int { published.withLock { $0.segments.count } }

@@ -1,4 +1,5 @@
 package import LogFormat
+package import ReplicatedState
 
 /// How much of a log is kept. Whole segments go, the oldest first; the last one by age alone, for nobody else ends it when nobody
 /// writes.
@@ -17,31 +18,40 @@ package struct RetentionPolicy: Hashable, Sendable {
   /// clocks differ.
   ///
   /// - Parameter segments: all of the log's, in order.
-  package func start(of segments: [SegmentSummary], now: Timestamp) -> LogEnd {
-    let first = firstKept(of: segments, now: now)
+  package func start(of segments: [SegmentSummary], ages: Ages) -> LogEnd {
+    let first = firstKept(of: segments, ages: ages)
     return first == segments.count ? segments[first - 1].end : segments[first].start
   }
 
+  /// Returns the rule by which the segments before ``start(of:ages:)`` go, or nil if all stay.
+  package func rule(for segments: [SegmentSummary], ages: Ages) -> Deletion.Rule? {
+    guard let last = segments.prefix(firstKept(of: segments, ages: ages)).last else { return nil }
+    guard isTooOld(last, ages: ages), let maximumAge, let newest = last.maximumAppendTime else {
+      return maximumBytes.map { .clusterSize(limit: $0) }
+    }
+    return .age(ages.age(of: newest), limit: maximumAge)
+  }
+
   /// The number of the first segment that stays; that behind the last one when all are to go.
-  private func firstKept(of segments: [SegmentSummary], now: Timestamp) -> Int {
+  private func firstKept(of segments: [SegmentSummary], ages: Ages) -> Int {
     precondition(!segments.isEmpty, "a log has a segment")
     var bytes = segments.reduce(0) { $0 + $1.bytes }
     var first = 0
-    while first < segments.count - 1, removes(segments[first], bytes: bytes, now: now) {
+    while first < segments.count - 1, removes(segments[first], bytes: bytes, ages: ages) {
       bytes -= segments[first].bytes
       first += 1
     }
-    return first == segments.count - 1 && isTooOld(segments[first], now: now) ? segments.count : first
+    return first == segments.count - 1 && isTooOld(segments[first], ages: ages) ? segments.count : first
   }
 
-  private func removes(_ segment: SegmentSummary, bytes: UInt64, now: Timestamp) -> Bool {
+  private func removes(_ segment: SegmentSummary, bytes: UInt64, ages: Ages) -> Bool {
     if let maximumBytes, bytes > maximumBytes { return true }
-    return isTooOld(segment, now: now)
+    return isTooOld(segment, ages: ages)
   }
 
-  private func isTooOld(_ segment: SegmentSummary, now: Timestamp) -> Bool {
+  private func isTooOld(_ segment: SegmentSummary, ages: Ages) -> Bool {
     guard let maximumAge, let newest = segment.maximumAppendTime else { return false }
-    return Duration.microseconds(now.microseconds) - .microseconds(newest.microseconds) > maximumAge
+    return ages.age(of: newest) > maximumAge
   }
 }
 

@@ -156,11 +156,11 @@ struct MergedFileReader {
   }
 
   /// The first batch of the run that was appended at `time` or later, found with few reads.
-  func firstOffset(of stored: StoredRun, at time: Timestamp) throws(LogError) -> Offset? {
+  func firstOffset(of stored: StoredRun, where isLate: (Timestamp) -> Bool) throws(LogError) -> Offset? {
     var (rest, found) = (try blocks(of: stored)[...], Offset?.none)
     while !rest.isEmpty {
       let middle = (rest.startIndex + rest.endIndex) / 2
-      let late = try batches(in: rest[middle], of: stored.run.partition).first { $0.appendTime >= time }
+      let late = try batches(in: rest[middle], of: stored.run.partition).first { isLate($0.appendTime) }
       found = late?.offsets.lowerBound ?? found
       rest = late == nil ? rest[(middle + 1)...] : rest[..<middle]
     }

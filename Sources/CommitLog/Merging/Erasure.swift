@@ -20,7 +20,9 @@ package struct Erasure: Sendable {
     /// Topics that were deleted after this time do wait: a request in the log may be much older than its sweep.
     var requestedAt: Timestamp?
 
-    func purgesTopic(deletedAt time: Timestamp) -> Bool { purgesTopics && time <= requestedAt ?? time }
+    func purgesTopic(deletedAt time: Timestamp, ages: Ages = .faceValue) -> Bool {
+      purgesTopics && ages.date(of: time) <= ages.date(of: requestedAt ?? time)
+    }
 
     /// The time before which removed records are erased, by a sweep that began at `start`.
     fileprivate func erases(before start: Timestamp) -> Timestamp {
@@ -83,7 +85,9 @@ package struct Erasure: Sendable {
     _ committed: CommittedState, requested: LogIndex, at requestedAt: Timestamp? = nil, now: Timestamp
   ) {
     let isRequested = requested > max(erasedIndex, sweep?.target.index ?? erasedIndex)
-    if isRequested || (target == nil && nextStart.map { $0 <= now } == true) {
+    // After the clock has gone back, nothing tells how long ago the last sweep began.
+    let isDue = nextStart.map { $0 <= now || lastStart > now.believable } == true
+    if isRequested || (target == nil && isDue) {
       sweep = Sweep(target: Target(index: committed.end.nextIndex, topics: committed.state.topics), start: now)
       sweep?.target.purgesTopics = isRequested
       sweep?.target.requestedAt = requestedAt

@@ -48,6 +48,8 @@ package struct LogSurvey: Sendable {
 
   /// Committed. All else is as of its last entry.
   var state = DerivedState()
+  /// The times of files and segments are as they were stamped, and this dates them.
+  var ages = Ages.faceValue
   /// Those whose directory can be read here.
   var files: [File] = []
   /// Live runs of stored files, many as one: the survey would otherwise grow with all that object storage has.
@@ -77,9 +79,9 @@ package struct LogSurvey: Sendable {
   /// Brings the survey up to date. Checkpoints are read only for segments that it did not know as sealed.
   ///
   /// - Parameter end: behind the last entry that `committed` knows of.
-  package mutating func update(_ log: Log, _ committed: DerivedState, end: LogEnd, now: Timestamp) throws(LogError) {
+  package mutating func update(_ log: Log, _ committed: DerivedState, end: LogEnd, ages: Ages) throws(LogError) {
     let all = try log.view().segments
-    let summaries = try log.segments(now: now)
+    let summaries = try log.segments(ages: ages)
     let needed = committed.topics.neededFrom
     let beginsLate = all[0].base.nextIndex > needed
     var isWhole = !beginsLate || needed.rawValue == 0
@@ -92,10 +94,12 @@ package struct LogSurvey: Sendable {
       let next = all.dropFirst(number + 1).first.flatMap { $0.base.nextIndex <= end.nextIndex ? $0 : nil }
       let entries = segment.base.nextIndex..<(next?.base ?? end).nextIndex
       guard next == nil || entries.upperBound > needed else { continue }
-      let last = summaries[number].maximumAppendTime ?? now
-      // A clock that was behind must not make records older than those before them.
-      let before = segment.header.maximumAppendTime
-      let first = max(try segment.firstAppendTime() ?? last, before <= last ? before : Timestamp(microseconds: .min))
+      let last = summaries[number].maximumAppendTime ?? ages.now
+      var first = try segment.firstAppendTime() ?? last
+      // A leader whose clock is a little behind must not make records older than those before them.
+      if case let before = segment.header.maximumAppendTime, before <= min(last, first.believable) {
+        first = max(first, before)
+      }
       var summary = Segment(
         entries: entries, bytes: summaries[number].bytes, times: min(first, last)...last,
         shares: known[entries]?.shares ?? [],
@@ -107,6 +111,7 @@ package struct LogSurvey: Sendable {
       }
       found.append(summary)
     }
+    self.ages = ages
     (state, segments, firstLogOffset) = (committed, found, beginsLate ? all[0].base.nextOffset : Offset(0))
     let (indexed, indexes) = try log.withCatalog { (catalog) throws(LogError) in
       (try surveyIndexes(catalog.indexes, log.merged), catalog.indexes)

@@ -36,6 +36,8 @@ package struct MergePlanner {
   package struct Plan: Sendable {
     /// To be proposed, in order.
     package var entries: [RecordBatch] = []
+    /// The decisions that the entries carry out.
+    package var deletions: [Deletion] = []
     /// nil: there is something to do, or would be with more space. Planning takes time for each partition in each segment, which an
     /// idle cluster should not spend.
     package var pause: Pause?
@@ -56,7 +58,7 @@ package struct MergePlanner {
     }
   }
 
-  /// The times of segments from a clock that was ahead change without an entry.
+  /// Dates change without an entry when a quorum's clocks reach the leader's.
   private static let longestPause = Duration.seconds(3600)
   /// Bytes are written again once a quarter of them can go. With the space of one merge, that keeps a disk within one and a half
   /// times what is alive.
@@ -99,6 +101,8 @@ package struct MergePlanner {
     var hasSpans = false
     /// It is stored, and a topic in it has become compacted since.
     var mustReturn = false
+    /// It has a run whose timestamps are earlier than those of the run before it.
+    var followsSetBack = false
 
     var isDead: Bool { partitions.isEmpty && !hasSpans }
   }
@@ -108,9 +112,9 @@ package struct MergePlanner {
   private let now: Timestamp
   /// The size of the records between the start and end offsets of all partitions.
   package private(set) var liveBytes: UInt64 = 0
-  /// The start offsets of `log` and of the partitions whose start moves.
-  private var newStarts: [PartitionNumber: Offset] = [:]
-  /// The first sealed segment that has records behind those starts.
+  /// The records that retention removes from the starts of partitions.
+  private var expiredRecords: [Deletion] = []
+  /// The first sealed segment that has records behind those.
   private var firstNeeded = Int.max
   private var isTailOverdue = false
   /// While disk space is short: the bytes of each partition in object storage, and those on the disks alone.
@@ -138,7 +142,7 @@ package struct MergePlanner {
   }
 
   package var plan: Plan {
-    let purges = expiredTopics.map { RecordBatch.topicChange(.delete(id: $0.id), timestamp: now) }
+    let purges = purges
     // A topic's records count as live until its purge, so a sweep must not end before that, also not during a hold.
     let unpurgedBytes: UInt64 = purges.isEmpty ? 0 : 1
     guard !limits.isHeld else {
@@ -149,11 +153,19 @@ package struct MergePlanner {
         unerasedBytes: max(unpurgedBytes, unerasedBytes))
     }
     // By themselves: all else depends on what they free.
-    guard purges.isEmpty else { return Plan(entries: purges, unerasedBytes: max(unpurgedBytes, unerasedBytes)) }
+    guard purges.isEmpty else {
+      var plan = Plan(deletions: purges, unerasedBytes: max(unpurgedBytes, unerasedBytes))
+      for case .topic(let id, _) in purges.map(\.subject) {
+        plan.entries.append(.topicChange(.delete(id: id), timestamp: now))
+      }
+      return plan
+    }
     let starts = starts
     // A merge is planned by the starts that come before it.
     var (next, entries) = (self, [RecordBatch]())
+    var deletions: [Deletion] = []
     if topics.verdict(on: starts) == .next {
+      deletions = expiredRecords
       var survey = survey
       survey.state.apply(starts)
       next = MergePlanner(survey, limits, now: now)
@@ -167,7 +179,8 @@ package struct MergePlanner {
     let changes: [MergeChange?] = [marks.isEmpty ? nil : .mark(marks), next.job(&waitsForSpace).map { .begin($0) }]
     entries += changes.compactMap { change in change.map { .mergeChange($0, timestamp: now) } }
     return Plan(
-      entries: entries, pause: entries.isEmpty && !waitsForSpace ? pause : nil, unerasedBytes: next.unerasedBytes)
+      entries: entries, deletions: deletions, pause: entries.isEmpty && !waitsForSpace ? pause : nil,
+      unerasedBytes: next.unerasedBytes)
   }
 
   /// Tiering goes on, or the disks would fill. Its merges move no start and compact nothing, so every record stays readable.
@@ -189,15 +202,20 @@ package struct MergePlanner {
   }
 
   private var pause: Pause {
-    let purge = topics.deletedTopics.first?.deletedAt?.advanced(by: limits.undeleteWindow)
+    let purge = topics.deletedTopics.compactMap(\.deletedAt).map(survey.ages.date).min()?.advanced(
+      by: limits.undeleteWindow)
     let latest = now.advanced(by: Self.longestPause)
     let end = PartitionHistories(survey).reduce(max(now, min(latest, purge ?? latest))) { end, next in
-      min(end, next.history.nextDeadline(by: limits.retention, mark: manifest.marks[next.number], now: now) ?? end)
+      min(end, next.history.nextDeadline(by: limits.retention, mark: mark(of: next.number), now: now) ?? end)
     }
     return Pause(limits: limits, period: now..<end)
   }
 
   // MARK: What there is
+
+  private func mark(of number: PartitionNumber) -> CleanMark? {
+    manifest.marks[number].map { CleanMark(offset: $0.offset, time: survey.ages.date(of: $0.time)) }
+  }
 
   private mutating func tally(_ history: PartitionHistory, of number: PartitionNumber) {
     liveBytes += history.bytes
@@ -208,9 +226,10 @@ package struct MergePlanner {
     if history.settings.needsKeys, history.isWhole, history.storedEnd == nil, let partition = topics.partition(number) {
       compactions[number] = MergeJob.Compaction(
         end: history.cleanableEnd(stableEnd: survey.state.transactions.stableEnd(of: partition), now: now),
-        tombstoneEnd: history.tombstoneEnd(by: manifest.marks[number], now: now))
-      marks[number] = history.nextMark(after: manifest.marks[number], now: now)
+        tombstoneEnd: history.tombstoneEnd(by: mark(of: number), now: now))
+      marks[number] = history.nextMark(after: mark(of: number), now: now)
     }
+    for source in history.setBackSources { tallies[source, default: Tally()].followsSetBack = true }
     let supersededBefore = limits.erasure?.topics.partition(number)?.nextOffset ?? Offset(0)
     for (run, source) in history.runs where source != .span {
       tallies[source, default: Tally()].live += run.bytes
@@ -281,14 +300,11 @@ package struct MergePlanner {
   private mutating func retain(
     _ history: PartitionHistory, of number: PartitionNumber, crowdedOut: Timestamp?, finished: Offset?
   ) {
-    let expiries = [history.expiry(by: limits.retention, now: now), history.settings.followsCluster ? crowdedOut : nil]
-    var start = max(history.start(expiry: expiries.compactMap(\.self).max()), survey.startsBySize[number] ?? Offset(0))
-    if history.settings.followsQueues {
-      // The topic's own age keeps finished jobs for longer.
-      let oldEnough = history.settings.retentionMilliseconds == nil ? Offset(.max) : start
-      start = max(history.start, min(oldEnough, finished ?? Offset(0)))
+    var start = history.start
+    if let (end, rule) = expiry(of: history, number, crowdedOut: crowdedOut, finished: finished), end > start {
+      expiredRecords.append(Deletion(.records(number, start..<end), by: rule))
+      start = end
     }
-    if start > history.start || number == .log { newStarts[number] = start }
     for case (let run, .segment(let index)) in history.runs where run.offsets.upperBound > start {
       firstNeeded = min(firstNeeded, index)
       break
@@ -296,18 +312,55 @@ package struct MergePlanner {
     isTailOverdue = isTailOverdue || history.isTailOverdue(by: limits.retention, now: now)
   }
 
+  /// Returns the furthest offset before which a rule deletes the partition's records.
+  private func expiry(
+    of history: PartitionHistory, _ number: PartitionNumber, crowdedOut: Timestamp?, finished: Offset?
+  ) -> (end: Offset, rule: Deletion.Rule)? {
+    var found: [(end: Offset, rule: Deletion.Rule)] = []
+    if let expiry = history.expiry(by: limits.retention, now: now), let run = history.lastRun(before: expiry) {
+      let youngest = history.retentionTimes(of: run).upperBound
+      found.append((run.offsets.upperBound, .age(time(since: youngest), limit: time(since: expiry))))
+    }
+    if history.settings.followsQueues {
+      // The topic's own age keeps finished jobs for longer.
+      let oldEnough = history.settings.retentionMilliseconds == nil ? Offset(.max) : found.first?.end ?? Offset(0)
+      return finished.map { (min(oldEnough, $0), .finishedJobs) }
+    }
+    if let limit = history.settings.keptBytes {
+      for case let end? in [history.lastRun(beyond: limit)?.offsets.upperBound, survey.startsBySize[number]] {
+        found.append((end, .size(limit: limit)))
+      }
+    }
+    if history.settings.followsCluster, let limit = limits.retention.maximumBytes,
+      let run = crowdedOut.flatMap(history.lastRun(before:))
+    {
+      found.append((run.offsets.upperBound, .clusterSize(limit: limit)))
+    }
+    return found.max { $0.end < $1.end }
+  }
+
+  private func time(since date: Timestamp) -> Duration {
+    .microseconds(now.microseconds) - .microseconds(date.microseconds)
+  }
+
   /// The deleted topics that are to go for good.
-  private var expiredTopics: some Collection<Topic> {
-    topics.deletedTopics.filter { topic in
-      guard let deletedAt = topic.deletedAt else { return false }
-      let isErased =
-        limits.erasure.map { $0.purgesTopic(deletedAt: deletedAt) && $0.topics.topic(topic.id) == nil } ?? false
-      // A time from a clock that was far ahead would keep the topic for as long.
-      let isExpired =
-        deletedAt.advanced(by: limits.undeleteWindow) <= now
-        || deletedAt > now.advanced(by: limits.undeleteWindow).believable
-      return limits.pressure == .short && freesDisks(topic) || isErased || isExpired
-    }.prefix(Self.purgesAtOnce)
+  private var purges: [Deletion] {
+    let all = topics.deletedTopics.compactMap { topic in
+      rule(forPurging: topic).map { Deletion(.topic(topic.id, topic.name), by: $0) }
+    }
+    return Array(all.prefix(Self.purgesAtOnce))
+  }
+
+  private func rule(forPurging topic: Topic) -> Deletion.Rule? {
+    guard let deletedAt = topic.deletedAt else { return nil }
+    let age = time(since: survey.ages.date(of: deletedAt))
+    if age >= limits.undeleteWindow { return .undeleteWindow(age: age, limit: limits.undeleteWindow) }
+    if let target = limits.erasure, target.purgesTopic(deletedAt: deletedAt, ages: survey.ages),
+      target.topics.topic(topic.id) == nil
+    {
+      return .erasure
+    }
+    return limits.pressure == .short && freesDisks(topic) ? .diskSpace : nil
   }
 
   /// A topic whose records are in object storage keeps its chance to come back, unless it also fills a segment's worth of the disks.
@@ -321,11 +374,12 @@ package struct MergePlanner {
   }
 
   private var starts: TopicChange {
-    var starts = newStarts
+    var starts: [PartitionNumber: Offset] = [:]
+    for case .records(let number, let offsets) in expiredRecords.map(\.subject) { starts[number] = offsets.upperBound }
     // A merge that is under way needs its entries.
     let lastNeedless = manifest.pending == nil ? availableSegments.last { $0 < firstNeeded } : nil
     let index = lastNeedless.map { survey.segments[$0].entries.upperBound } ?? survey.segments.first?.entries.lowerBound
-    let log = starts.removeValue(forKey: .log) ?? topics.logStart
+    let log = starts.removeValue(forKey: .log) ?? survey.start(of: .log) ?? topics.logStart
     return .moveStarts(log: log, index: max(index ?? topics.neededFrom, topics.neededFrom), partitions: starts)
   }
 
@@ -394,6 +448,7 @@ package struct MergePlanner {
       }
       needed += file.file.bytes + tally.live
       job.files.append(file.file)
+      if tally.followsSetBack { job.keepRunsApart() }
     }
     return job.files.isEmpty ? nil : job
   }
@@ -410,6 +465,7 @@ package struct MergePlanner {
         return false
       }
       written += bytes
+      if taken.contains(where: \.followsSetBack) { job.keepRunsApart() }
       for number in taken.lazy.flatMap(\.partitions) { job.compactions[number] = compactions[number] }
       return true
     }
@@ -432,7 +488,9 @@ package struct MergePlanner {
       offsets = segment.shares.reduce(offsets) { $0 &+ segment.run(of: $1).storedOffsets }
       let isFew = read < Self.segmentsAtOnce * limits.segmentBytes
       let fits = limits.tiering.map { read < $0.jobBytes && (isFew || offsets <= Self.offsetsAtOnce) } ?? isFew
-      guard fits, take(index) else { break }
+      // A merge would give the records after a step back the timestamp from before it.
+      let ascends = job.entries.isEmpty || job.appendTimes.upperBound <= segment.times.lowerBound.believable
+      guard fits, ascends, take(index) else { break }
       let earliest = job.entries.isEmpty ? segment.times.lowerBound : job.appendTimes.lowerBound
       job.appendTimes = earliest...max(earliest, segment.times.upperBound)
       job.entries = job.entries.lowerBound..<segment.entries.upperBound
@@ -501,4 +559,10 @@ package struct MergePlanner {
     let first = topics.topic(of: partitions[0])?.id
     return partitions.contains { topics.topic(of: $0)?.id != first }
   }
+}
+
+extension MergeJob {
+  /// A run is dated by its latest timestamp, so it must not take in records from after a step back of the clock. Runs
+  /// are joined by their age at the job's time, and none has any at this one.
+  fileprivate mutating func keepRunsApart() { now = .distantPast }
 }

@@ -58,14 +58,15 @@ struct PartitionHistories: Sequence, IteratorProtocol {
     for span in survey.spans[number] ?? [] { runs.append((span.run, .span)) }
     for (run, source) in runs.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {
       let file: LogSurvey.File? = if case .file(let index) = source { survey.files[index] } else { nil }
-      history.append(run, in: source, isSound: file?.isDamaged != true, isStored: file?.isStored ?? true)
+      history.append(
+        run, in: source, datedBy: survey.ages, isSound: file?.isDamaged != true, isStored: file?.isStored ?? true)
     }
     for (index, segment) in survey.segments.enumerated() {
       while cursors[index] < segment.shares.count, segment.shares[cursors[index]].partition <= number {
         let share = segment.shares[cursors[index]]
         cursors[index] += 1
         guard share.partition == number else { continue }
-        history.append(segment.run(of: share), in: survey.source(ofSegment: index), isSound: true)
+        history.append(segment.run(of: share), in: survey.source(ofSegment: index), datedBy: survey.ages, isSound: true)
       }
     }
     return (number, history)

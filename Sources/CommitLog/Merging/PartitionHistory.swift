@@ -15,7 +15,7 @@ struct PartitionHistory {
 
   let settings: TopicSettings
   let start: Offset
-  /// In the order of their offsets.
+  /// In the order of their offsets. Their times are dates by ``Ages``, and not their timestamps.
   private(set) var runs: [(run: Run, source: Source)] = []
   /// The bytes before each run, and of all.
   private var bytesBefore: [UInt64] = [0]
@@ -23,6 +23,10 @@ struct PartitionHistory {
   private(set) var isWhole = true
   /// Behind the last run in object storage; nil: there is none.
   private(set) var storedEnd: Offset?
+
+  /// The sources of the runs whose timestamps are earlier than those of the run before them.
+  private(set) var setBackSources: [Source] = []
+  private var lastTimestamp = Timestamp.distantPast
 
   /// Behind the records that a mirror has copied.
   private let copiedEnd: Offset
@@ -36,9 +40,18 @@ struct PartitionHistory {
   var bytes: UInt64 { bytesBefore[runs.count] }
 
   /// Takes what is new of the run: the first segment may still have what is in merged files.
-  mutating func append(_ run: Run, in source: Source, isSound: Bool, isStored: Bool = false) {
+  mutating func append(_ run: Run, in source: Source, datedBy ages: Ages, isSound: Bool, isStored: Bool = false) {
     let end = runs.last?.run.offsets.upperBound ?? start
-    guard let live = run.suffix(from: end) else { return }
+    guard var live = run.suffix(from: end) else { return }
+    if live.bytes > 0 {
+      if run.times.upperBound < lastTimestamp, run.times.upperBound.believable < lastTimestamp {
+        setBackSources.append(source)
+      }
+      lastTimestamp = run.times.upperBound
+    }
+    // Timestamps ascend within a run, but need not from one run of a span to the next.
+    let latest = source == .span ? ages.latestDate(in: run.times) : ages.date(of: run.times.upperBound)
+    live.times = min(ages.date(of: run.times.lowerBound), latest)...latest
     isWhole = isWhole && isSound && live.offsets.lowerBound == end
     if isStored { storedEnd = live.offsets.upperBound }
     if live.offsets.lowerBound < copiedEnd, live.bytes > 0 {
@@ -64,16 +77,21 @@ struct PartitionHistory {
     return newestCopy...newestCopy
   }
 
-  /// Where it is to start. As in Kafka, a limit in bytes removes a run only if the rest still has that many.
-  func start(expiry: Timestamp?) -> Offset {
-    var start = start
+  /// Returns the last of the oldest runs that were all appended before `expiry`.
+  func lastRun(before expiry: Timestamp) -> Run? {
+    lastRemovableRun { retentionTimes(of: runs[$0].run).upperBound < expiry }
+  }
+
+  /// As in Kafka, a limit in bytes removes a run only if the rest still has that many.
+  func lastRun(beyond limit: UInt64) -> Run? { lastRemovableRun { bytes - bytesBefore[$0 + 1] >= limit } }
+
+  private func lastRemovableRun(_ isRemovable: (Int) -> Bool) -> Run? {
+    var last: Run?
     for (index, (run, source)) in runs.enumerated() where run.bytes > 0 {
-      let isSurplus = settings.keptBytes.map { bytes - bytesBefore[index + 1] >= $0 } ?? false
-      let isExpired = expiry.map { retentionTimes(of: run).upperBound < $0 } ?? false
-      guard source != .tail, isSurplus || isExpired else { break }
-      start = run.offsets.upperBound
+      guard source != .tail, isRemovable(index) else { break }
+      last = run
     }
-    return start
+    return last
   }
 
   /// The first run that a limit in bytes keeps, and the bytes of those after it.

@@ -24,8 +24,9 @@ extension TopicAdminService {
     message.partitions = UInt32(topic.partitions.count)
     guard let deletedAt = topic.deletedAt else { return message }
     message.deletedMilliseconds = deletedAt.milliseconds
+    let date = broker.cluster.nodeStatus.retention.ages?.date(of: deletedAt) ?? deletedAt
     message.remainingMilliseconds = UInt64(
-      clamping: deletedAt.advanced(by: undeleteWindow).milliseconds - broker.environment.time.milliseconds)
+      clamping: date.advanced(by: undeleteWindow).milliseconds - broker.environment.time.milliseconds)
     return message
   }
 

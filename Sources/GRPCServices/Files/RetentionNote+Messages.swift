@@ -7,7 +7,7 @@ import ReplicatedState
 extension Proglog_Admin_V1_RetentionStatus {
   init(_ status: RetentionStatus) {
     self.init()
-    if let known = status.note.hold { hold = Proglog_Admin_V1_Hold(known) }
+    if let known = status.adjustedHold { hold = Proglog_Admin_V1_Hold(known) }
     (isHeld, erasureProblem) = (status.isHeld, status.erasureProblem ?? "")
   }
 }

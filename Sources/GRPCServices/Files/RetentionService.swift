@@ -72,7 +72,7 @@ package struct RetentionService: Sendable {
   @Sendable private func endHold(_ request: Proglog_Admin_V1_EndHoldRequest, _ call: RPCCall) {
     let (operation, status) = ("end the hold on retention and merges", cluster.nodeStatus.retention)
     if let refusal = refusal(of: call) { return finish(call, operation, .failure(refusal)) }
-    guard let hold = status.note.hold, request.until == 0 || request.until == hold.until else {
+    guard let hold = status.note.hold, request.until == 0 || request.until == status.adjustedHold?.until else {
       return finish(call, operation, .success(.with { $0.retention = .init(status) }))
     }
     // An earlier call may have ended it on this node alone.
@@ -145,7 +145,7 @@ package struct RetentionService: Sendable {
   }
 
   private func obstacle(toMergingBy status: NodeStatus) -> RPCStatus? {
-    if status.retention.isHeld, let hold = status.retention.note.hold {
+    if status.retention.isHeld, let hold = status.retention.adjustedHold {
       return .admin(
         .failedPrecondition, .held,
         "retention and merges are on hold until \(hold.end.rfc3339); 'logctl cluster resume' ends the hold")

@@ -21,7 +21,11 @@ package struct RetentionStatus: Sendable {
   /// Whether a hold is in force. Set in a ``NodeStatus`` only.
   package var isHeld = false
   /// nil until the clocks of a quorum are known. Set in a ``NodeStatus`` only.
-  package var time: QuorumTime?
+  package var ages: Ages?
+  /// The hold of ``note``, with the end that steps of the clock have left. Set in a ``NodeStatus`` only.
+  package var adjustedHold: RetentionHold?
+  /// The longest time for which a voter keeps unused groups. Set in a ``NodeStatus`` only.
+  package var offsetsRetention = DeletionSettings.defaultOffsetsRetention
   /// As the leader of this term, the node has read the notes of a quorum, or has the committed table.
   package var informedIn: Term?
   /// The last hold that this node, as the leader, has stored on a quorum, and the members that lack it.
@@ -52,8 +56,8 @@ extension NodeStatus {
   /// Whether this node leads, and no member can have acknowledged a hold that it does not know.
   package var knowsHold: Bool { raft.role.role == .leader && retention.informedIn == raft.role.term }
 
-  /// The time by which this node may decide that records or objects are deleted; nil: it may not.
-  package var deletionTime: QuorumTime? { knowsHold && !retention.isHeld ? retention.time : nil }
+  /// The ages by which this node may decide that something expires, or nil if it may not.
+  package var deletionAges: Ages? { knowsHold && !retention.isHeld ? retention.ages : nil }
 
-  package var mayDelete: Bool { deletionTime != nil }
+  package var mayDelete: Bool { deletionAges != nil }
 }

@@ -59,6 +59,7 @@ extension Command {
     case .topic, .transaction, .version, .limits, .append, .table: true
     // Commits of offsets are as frequent as records.
     case .group: false
+    case .expiry(let deletion): Command(expiring: deletion.subject).proposesOpenTurnFirst
     }
   }
 
@@ -74,6 +75,7 @@ extension Command {
     case .version(let raise): return try Self.plan(raise, state, context, status())
     case .append(let append): return try Self.plan(append, state, context)
     case .table(let command): return try Self.plan(command, state, context)
+    case .expiry(let deletion): return try Command(expiring: deletion.subject).plan(in: context, status: status())
     case .limits(let limits):
       try state.require(.tableLimits)
       if let problem = limits.problem { throw .invalid(problem) }

@@ -11,6 +11,8 @@ package enum Command: Sendable {
   case limits(StateLimits)
   case append(ConditionalWrite)
   case table(any TableCommand)
+  /// Deletes a group, offsets or a transactional ID that nobody has asked to delete.
+  case expiry(Deletion)
 
   package enum Answer: Hashable, Sendable {
     case done

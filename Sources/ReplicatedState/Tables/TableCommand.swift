@@ -9,6 +9,9 @@ package protocol TableCommand: Sendable {
   /// - Returns: no entries if the command is in effect already.
   func entries(in state: DerivedState, at time: Timestamp, maximumEntryBytes: Int) throws(Refusal) -> [RecordBatch]
 
+  /// Returns what the command's entries destroy, given the topics before them.
+  func deletions(by entries: [RecordBatch], in topics: TopicTable) -> [Deletion]
+
   /// Whether the command may use the log's reserve when the disk is full.
   var isAllowedOnFullDisk: Bool { get }
   /// Whether the command writes offsets of groups, and so could overwrite a commit that is not proposed yet.
@@ -28,6 +31,8 @@ extension TableCommand {
   package var recordBytes: Int? { nil }
   package var clientBytes: Int? { recordBytes }
   package var spacePriority: SpacePriority { .producer }
+
+  package func deletions(by entries: [RecordBatch], in topics: TopicTable) -> [Deletion] { [] }
 }
 
 /// Why a table refused a command: a message, and a kind that each protocol maps to its own codes.

@@ -21,6 +21,10 @@ package struct TermOrigins: Hashable, Sendable {
 
   package subscript(term: Term) -> Timestamp? { origins.last { $0.term == term }?.time }
 
+  func times(after first: Term, before last: Term) -> [Timestamp] {
+    origins.filter { first < $0.term && $0.term < last }.map(\.time)
+  }
+
   mutating func apply(_ entry: RecordBatch) {
     guard origins.last?.term != entry.term else { return }
     if origins.count == Self.maximumCount { origins.removeFirst() }

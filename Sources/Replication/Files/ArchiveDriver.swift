@@ -26,6 +26,7 @@ package final class ArchiveDriver: Sendable {
     let start: NIODeadline
     var health: ArchiveHealth
     var archiver: Archiver?
+    var ages = Ages.faceValue
     var logged: ArchiveHealth.Problem.Kind?
 
     func age(at now: NIODeadline) -> Duration { Duration(now - start) }
@@ -212,6 +213,7 @@ package final class ArchiveDriver: Sendable {
     await files.repeating("archive merged files") {
       guard archiver.hasPieces, let view = try await view(of: archiver.cluster) else { return }
       archiver.keep(for: view.members.safest(with: files.deletion).archiveRetention)
+      if let ages = view.status.retention.ages { tenure.withLock { $0?.ages = ages } }
       let end = view.committed.end.nextIndex
       // Before the base, which replaces what the check finds missing.
       if check <= now {
@@ -220,10 +222,12 @@ package final class ArchiveDriver: Sendable {
       }
       try await reporting(.bases) { try await archiver.uploadBase(view.committed, now: view.now) }
       // A base may have taken hours, so the hold is looked up again.
-      if collection <= now, let latest = try await files.replica.fileView(), let time = latest.status.deletionTime {
+      if collection <= now, let latest = try await files.replica.fileView(), let ages = latest.status.deletionAges {
         archiver.keep(for: latest.members.safest(with: files.deletion).archiveRetention)
         collection = now + checkInterval  // If it fails.
-        try await reporting(.collection) { try await archiver.collect(at: time) }
+        try await reporting(.collection) { [replica = files.replica] in
+          try await archiver.collect(by: ages) { deletion in replica.eventLoop.execute { replica.record([deletion]) } }
+        }
         collection = now + TimeAmount(archiver.collectionInterval)
       }
       try await environment.sleep(for: files.settings.archiveInterval)
@@ -278,7 +282,7 @@ package final class ArchiveDriver: Sendable {
       let status = ArchiveStatus(
         until: progress?.until, wantedFrom: tenure.archiver?.wantedFrom ?? LogIndex(0), problem: problem?.text,
         folder: tenure.archiver?.folder.name)
-      let isOverdue = tenure.archiver?.isErasureOverdue(now: environment.time) == true
+      let isOverdue = tenure.archiver?.isErasureOverdue(now: environment.time, ages: tenure.ages) == true
       let leftFolder = tenure.archiver?.overdueFolders(now: environment.time).first.map {
         "folder \($0.name) of the archive has another history, from which nothing is erased: delete it once 'logctl log status' shows nothing borrowed"
       }

@@ -51,7 +51,10 @@ struct ClockReader {
       report.incarnation == peer.incarnation.hexadecimal
     else { return false }
     let span = asked...replica.uptime
-    replica.eventLoop.execute { replica.changeClocks { $0.note(report, of: peer, during: span) } }
+    replica.eventLoop.execute {
+      replica.changeClocks { $0.note(report, of: peer, during: span) }
+      replica.reviewClock()
+    }
     // A slow answer says little about the clock.
     return span.upperBound - asked < QuorumTime.tolerance / 2
   }

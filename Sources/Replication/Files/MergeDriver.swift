@@ -54,7 +54,7 @@ struct MergeDriver {
     return MergeLeader.Trigger(
       term: status.raft.role.term, configuration: status.raft.configuration?.index,
       manifestRevision: view.committed.state.manifest.revision, segmentCount: files.log.segmentCount,
-      lastMerge: lastMerge, hasSpace: status.raft.hasSpace, knowsHold: status.knowsHold && status.retention.time != nil,
+      lastMerge: lastMerge, hasSpace: status.raft.hasSpace, knowsHold: status.knowsHold && status.retention.ages != nil,
       isHeld: status.retention.isHeld, erasureRequest: status.retention.requestedIndex)
   }
 
@@ -65,7 +65,7 @@ struct MergeDriver {
         guard let address = status.rpcAddress(of: follower.peer) else { continue }
         tasks.addTask { (follower.peer, try? await files.members.report(from: address, timeout: Self.askTimeout)) }
       }
-      var reports = [status.peer: files.report(at: view.believedTime)]
+      var reports = [status.peer: files.report(at: view.now)]
       // Another incarnation of a node may answer at its address.
       for await (peer, report) in tasks where report?.incarnation == peer.incarnation.hexadecimal {
         reports[peer] = report
@@ -79,7 +79,6 @@ struct MergeDriver {
   ) -> MergeLeader.Observation {
     let (status, log) = (view.status, files.log)
     var observation = MergeLeader.Observation(committed: view.committed, members: members, reports: reports)
-    observation.rememberedTimes = view.members.times(at: files.replica.uptime)
     observation.refusing = Set(status.raft.followers.filter(\.refusesEntries).map(\.peer))
     observation.wantedFrom = status.raft.followers.filter { $0.isActive && !$0.refusesEntries }.map {
       $0.match.advanced(by: 1)
@@ -89,7 +88,7 @@ struct MergeDriver {
       observation.archivedBefore = (status.archive ?? ArchiveStatus()).wantedFrom
       observation.wantedFrom.append(observation.archivedBefore)
     }
-    observation.retention = status.knowsHold && status.retention.time != nil ? status.retention : nil
+    observation.retention = status.knowsHold ? status.retention : nil
     observation.deletion = view.members.safest(with: files.deletion)
     (observation.lastMerge, observation.lackingFiles) = (lastMerge, log.merged.lacking)
     (observation.rewrite, observation.lacksArchive) = (files.keeper.rewrite, files.lacksArchive)
@@ -110,9 +109,11 @@ struct MergeDriver {
         files.logger.warning(
           "abandoning a merge: no quorum made the same files; see the members' logs", metadata: ["index": "\(index)"])
       case .conclude(let change):
-        try await replica.commit([.mergeChange(change, timestamp: replica.environment.time)], plannedBy: view)
+        let deletions = change == .abandon ? [] : view.committed.state.manifest.pending?.job.deletions ?? []
+        try await replica.commit(
+          [.mergeChange(change, timestamp: replica.environment.time)], deleting: deletions, plannedBy: view)
       case .plan(let request): try await plan(request, view)
-      case .commit(let entries): try await replica.commit(entries, plannedBy: view)
+      case .commit(let entries, let deletions): try await replica.commit(entries, deleting: deletions, plannedBy: view)
       case .reportErasure(let erasure, let problem): replica.noteErasure(erasure, problem: problem)
       }
     }
@@ -123,7 +124,7 @@ struct MergeDriver {
     do {
       (survey, plan, live) = try await files.runBlocking { [log = files.log] in
         var survey = request.survey
-        try survey.update(log, view.committed.state, end: view.committed.end, now: request.time)
+        try survey.update(log, view.committed.state, end: view.committed.end, ages: request.ages)
         let planner = MergePlanner(survey, request.limits, now: request.time)
         return (survey, planner.plan, planner.liveBytes)
       }
@@ -132,14 +133,6 @@ struct MergeDriver {
       throw error
     }
     liveBytes.record(live)
-    for case .delete(let id)? in plan.entries.map(\.topicChange) {
-      let name = view.committed.state.topics.deletedTopics.first { $0.id == id }?.name
-      let why =
-        request.limits.pressure == .short
-        ? "the disks need its space" : "its time to be undeleted is over, or its erasure was requested"
-      files.logger.notice(
-        "purging a deleted topic", metadata: ["topic": "\(name.map { "\($0)" } ?? "\(id)")", "why": "\(why)"])
-    }
     try await carryOut(leader.planned(plan, survey, for: request, at: files.now), view)
   }
 }

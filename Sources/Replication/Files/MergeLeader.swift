@@ -47,8 +47,6 @@ package struct MergeLeader: Sendable {
     package var members: Raft.Configuration
     /// The reports of the members that have answered, including the leader.
     package var reports: [Peer: MemberReport]
-    /// The members' clocks by their earlier answers. They stand in for those of silent voters.
-    package var rememberedTimes: [Peer: Timestamp] = [:]
     /// The members that answer but accept no entries, as on a full disk.
     package var refusing: Set<Peer> = []
     /// The first entry that each active follower, and the archive, has yet to get.
@@ -71,14 +69,6 @@ package struct MergeLeader: Sendable {
     package init(committed: CommittedState, members: Raft.Configuration, reports: [Peer: MemberReport]) {
       (self.committed, self.members, self.reports) = (committed, members, reports)
     }
-
-    /// The voters' clocks, as far as they are known.
-    fileprivate var clocks: [Timestamp] { members.voters.compactMap { reports[$0]?.time ?? rememberedTimes[$0] } }
-
-    /// Whether the unknown clocks could show that a quorum is far beyond `time`.
-    fileprivate func mayBeLater(than time: Timestamp) -> Bool {
-      clocks.count { $0 > time.believable } + members.voters.count - clocks.count >= members.quorum
-    }
   }
 
   package enum Action: Sendable {
@@ -93,18 +83,19 @@ package struct MergeLeader: Sendable {
     case reportDisagreement(LogIndex)
     /// Bring the survey up to date and run the planner, which blocks.
     case plan(PlanRequest)
-    case commit([RecordBatch])
+    case commit([RecordBatch], deleting: [Deletion] = [])
     case reportErasure(Erasure, problem: String?)
   }
 
   package struct PlanRequest: Sendable {
     package let survey: LogSurvey
     package let limits: MergePlanner.Limits
-    /// The latest time that a quorum's clocks have reached.
-    package let time: Timestamp
+    package let ages: Ages
     fileprivate let observation: Observation
     /// A member is no copy, or the disks are short of space.
     fileprivate let isUnsettled: Bool
+
+    package var time: Timestamp { ages.now }
   }
 
   /// Between rounds while a member is no copy or the disks are short of space; while a merge runs, at most.
@@ -155,9 +146,8 @@ package struct MergeLeader: Sendable {
     // A member that accepts no entries never hears of a merge, and may have no space until that is over. So it counts as down.
     let accepting = answering.filter { !observation.refusing.contains($0) }
     let voters = (accepting.count >= members.quorum ? accepting : answering).compactMap { observation.reports[$0] }
-    // Use the disk space and time that a quorum has at least: one full disk or one wrong clock decides nothing.
+    // Use the disk space that a quorum has at least: one full disk decides nothing.
     let fullest = voters.sorted { $0.freeBytes > $1.freeBytes }[members.quorum - 1]
-    guard let time = QuorumTime(clocks: observation.clocks, quorum: members.quorum)?.timestamp else { return [] }
     let space = DiskSpace(
       freeBytes: fullest.freeBytes, totalBytes: fullest.diskBytes, segmentBytes: settings.segmentBytes)
     let isShort = space.pressure == .short
@@ -173,7 +163,8 @@ package struct MergeLeader: Sendable {
       return estimate + [.handOver(to: other.peer)]
     }
 
-    guard let retention = observation.retention else { return estimate }
+    guard let retention = observation.retention, let ages = retention.ages else { return estimate }
+    let time = ages.now
     erasure = erasure ?? Erasure(settings.erasure, erasedBefore: retention.note.erasedBefore, now: time)
     erasure?.advance(observation.committed, requested: retention.pendingIndex, at: retention.requestedAt, now: time)
     if let point = state.manifest.pending {
@@ -185,7 +176,7 @@ package struct MergeLeader: Sendable {
     }
 
     let request = PlanRequest(
-      survey: survey, limits: limits(observation, space, time: time, at: now), time: time, observation: observation,
+      survey: survey, limits: limits(observation, space, at: now), ages: ages, observation: observation,
       isUnsettled: isShort || copies.count < members.members.count)
     guard let idle, idle.end == observation.committed.end, idle.lacking == observation.lackingFiles,
       idle.plan.pause?.holds(under: request.limits, now: time) == true
@@ -199,7 +190,7 @@ package struct MergeLeader: Sendable {
   ) -> [Action] {
     self.survey = survey
     idle = plan.pause.map { _ in (request.observation.committed.end, request.observation.lackingFiles, plan) }
-    return [.commit(plan.entries)] + endRound(with: plan, for: request, at: now)
+    return [.commit(plan.entries, deleting: plan.deletions)] + endRound(with: plan, for: request, at: now)
   }
 
   package mutating func planFailed(_ request: PlanRequest) -> [Action] {
@@ -236,7 +227,7 @@ package struct MergeLeader: Sendable {
   }
 
   private func limits(
-    _ observation: Observation, _ space: DiskSpace, time: Timestamp, at now: NIODeadline
+    _ observation: Observation, _ space: DiskSpace, at now: NIODeadline
   ) -> MergePlanner.Limits {
     var limits = MergePlanner.Limits(retention: settings.retention, segmentBytes: settings.segmentBytes)
     if let schedule = settings.erasure { limits.undeleteWindow = schedule.undeleteWindow }
@@ -244,9 +235,7 @@ package struct MergeLeader: Sendable {
       limits.retention = deletion.retention
       limits.undeleteWindow = deletion.undeleteWindow
     }
-    // A merge dates later entries back to `time` for good, so it waits while that may be one slow clock's.
-    let awaitsClocks = observation.mayBeLater(than: time) && space.pressure == .ample
-    limits.spaceBytes = cautiousUntil > now || awaitsClocks ? 0 : space.mergeBytes
+    limits.spaceBytes = cautiousUntil > now ? 0 : space.mergeBytes
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
     (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)

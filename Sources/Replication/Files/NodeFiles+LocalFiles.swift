@@ -26,10 +26,10 @@ extension NodeFiles: LocalFiles {
   }
 
   package func report(withNames: Bool) -> EventLoopFuture<MemberReport> {
-    let (time, leads) = (replica.believedTime, replica.state.isLeader)
+    let leads = replica.state.isLeader
     let clock = replica.clock.machine.time
     return environment.runBlocking { [self] in
-      var report = report(at: time)
+      var report = report(at: clock)
       report.clock = clock
       report.deletion = deletion
       guard withNames else { return report }

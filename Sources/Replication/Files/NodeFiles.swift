@@ -75,7 +75,8 @@ package final class NodeFiles: Sendable {
   var deletion: DeletionSettings {
     DeletionSettings(
       retention: retention, archiveRetention: archiveRetention ?? .zero,
-      undeleteWindow: settings.erasure?.undeleteWindow ?? ErasureSchedule.longestUndeleteWindow)
+      undeleteWindow: settings.erasure?.undeleteWindow ?? ErasureSchedule.longestUndeleteWindow,
+      offsetsRetention: replica.configuration.offsetsRetention)
   }
 
   var tierPolicy: TierPolicy? {

@@ -130,7 +130,7 @@ struct NoteExchanger {
   }
 
   private mutating func report(_ status: RetentionStatus) {
-    let (hold, problem) = (status.isHeld ? status.note.hold : nil, status.erasureProblem)
+    let (hold, problem) = (status.isHeld ? status.adjustedHold : nil, status.erasureProblem)
     heldUntil.record(hold?.until ?? 0)
     overdue.record(problem == nil ? 0 : 1)
     defer { (loggedHold, loggedProblem) = (hold, problem) }

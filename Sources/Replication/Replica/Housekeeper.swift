@@ -22,7 +22,6 @@ final class Housekeeper: Sendable {
   private struct Seen {
     var segments: [SegmentSummary] = []
     var rebuiltIndexes = 0
-    var findings: [ClockFinding] = []
   }
 
   private let bytes = Gauge(label: "proglog_log_bytes")
@@ -63,23 +62,24 @@ final class Housekeeper: Sendable {
 
   /// Looks at the log's segments, removes those that the policy does not keep, and counts them.
   func checkRetention(_ own: RetentionPolicy, of replica: Replica) {
-    let time = replica.quorumTime
-    let now = time?.timestamp ?? environment.time
-    if let time { checkAppendTimes(at: time.timestamp, replica) }
+    let known = replica.ages
+    let ages = known ?? Ages(at: environment.time)
     let policy = replica.state.clocks.members.safest(with: DeletionSettings(retention: own)).retention
     // A log that is closed or has failed keeps what it has.
-    environment.runBlocking { [log] in try log.segments(now: now) }.assumeIsolated().whenSuccess { segments in
+    environment.runBlocking { [log] in try log.segments(ages: ages) }.assumeIsolated().whenSuccess { segments in
       guard let first = segments.first else { return }
       self.count(segments, from: first.start)
       let status = replica.nodeStatus
       // During a hold even a full disk keeps its segments. The leader ends the hold if a quorum needs the space.
-      let start = status.retention.isHeld || time == nil ? first.start : policy.start(of: segments, now: now)
+      let start = status.retention.isHeld || known == nil ? first.start : policy.start(of: segments, ages: ages)
       replica.noteCommitted()
       let views = replica.state.views
       self.removeLeftovers(from: first, wantedStart: start, views, isFull: replica.state.disk.isFull)
       // The leader decides for all; with topics it does so as it merges. If this is not committed, the next check proposes it again.
-      if status.mayDelete, views.proposed.clusterVersion == .log, start.nextOffset > views.proposed.start {
-        replica.proposeRetention(from: start.nextOffset)
+      if status.mayDelete, views.proposed.clusterVersion == .log, start.nextOffset > views.proposed.start,
+        let rule = policy.rule(for: segments, ages: ages)
+      {
+        replica.proposeRetention(of: views.proposed.start..<start.nextOffset, by: rule)
       }
     }
   }
@@ -107,23 +107,6 @@ final class Housekeeper: Sendable {
     remove(before: limit, committed: end.lastIndex)
   }
 
-  /// Says once what is wrong with the times in the log.
-  private func checkAppendTimes(at now: Timestamp, _ replica: Replica) {
-    let clock = environment.time
-    let times = log.times
-    let findings = ClockFinding.findings(believed: now, times)
-    for finding in findings where !seen.value.findings.contains(where: finding.isSameMatter) {
-      logger.warning("\(finding)")
-    }
-    seen.value.findings = findings
-    // The last records of a clock that was ahead have no time that tells their age, unless something follows.
-    let isNewestOfUse = times.newest.map { $0 <= now.believable } ?? false
-    if let latest = times.latest, latest > now.believable, !isNewestOfUse, clock <= now.believable {
-      // An entry for its time alone.
-      replica.proposeRetention(from: replica.state.views.proposed.start)
-    }
-  }
-
   private func count(_ segments: [SegmentSummary], from start: LogEnd) {
     let removed = seen.value.segments.filter { $0.start.nextIndex < start.nextIndex }
     if !removed.isEmpty {
@@ -146,9 +129,11 @@ extension Replica {
   /// Whether this node is the one to say what retention removes. On `eventLoop`.
   var decidesRetention: Bool { state.isLeader && state.shutdown.isAccepting }
 
-  fileprivate func proposeRetention(from offset: Offset) {
+  fileprivate func proposeRetention(of offsets: Range<Offset>, by rule: Deletion.Rule) {
     guard decidesRetention else { return }
     proposeTurn()
-    step(.propose([.retention(from: offset, timestamp: environment.time)], state.steps.makeRequest()))
+    propose([.retention(from: offsets.upperBound, timestamp: environment.time)]) { error in
+      if error == nil { self.record([Deletion(.records(.log, offsets), by: rule)]) }
+    }
   }
 }

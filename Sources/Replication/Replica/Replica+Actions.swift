@@ -78,6 +78,7 @@ extension Replica {
 
   private func append(_ batches: [RecordBatch], _ id: WriteID) {
     state.views.appended(batches)
+    for batch in batches { state.clocks.keeper.appended(in: batch.term, at: batch.appendTime) }
     storage.submit { (writer) throws(LogWriterError) in try writer.submit(batches, ticket: WriteTicket(id)) }
   }
 
@@ -98,6 +99,8 @@ extension Replica {
     }
     state.proposals.failPending(.leadershipLost)
     state.views.reset(to: derived, start: snapshot.start)
+    state.clocks.keeper.reset(
+      to: LogTail(term: snapshot.start.lastTerm, newest: nil, latest: derived.maximumAppendTime))
     state.readers.logReplaced()
     recordExtent()
     metrics.snapshotsInstalled.increment()

@@ -1,32 +1,40 @@
+import CommitLog
 package import LogFormat
 import Logging
 import Metrics
 import NIOCore
 import PlantedFaults
 import ReplicaInterface
+package import ReplicatedState
 
 /// A replica's view of clocks, confined to its event loop.
 struct ClockState {
   var members: MemberClocks
-  var own = RetentionClock()
-  /// As of the last review; nil: the clocks agree.
+  var keeper: Timekeeper
+  /// The sum of the clock's recent steps, and the uptime at the last of them.
+  var recentStep: (size: Duration, uptime: Duration)?
+  /// The fault that the last review found in this node's clock.
   var problem: String?
   let offset = Gauge(label: "proglog_clock_offset_seconds")
 }
 
 /// The three times of a node: its machine's, the corrected one of `environment` that stamps entries, and the quorum's.
 extension Replica {
+  /// Only a person can tell whether a clock was wrong before a step or after it. Status shows the step for this long.
+  private static let stepReportTime = Duration.seconds(3600)
+
   var uptime: Duration { .nanoseconds(environment.now.uptimeNanoseconds) }
 
-  /// The machine's clock without a recent leap, which is this node's part in ``quorumTime``.
-  var believedTime: Timestamp {
-    var own = state.clocks.own
-    return own.advance(clock: clock.machine.time, uptime: uptime)
+  package var quorumTime: QuorumTime? {
+    if PlantedNodeFault.ownClockDecides.isPlanted { return QuorumTime(ofOnlyVoter: clock.machine.time) }
+    return state.clocks.members.quorumTime(own: clock.machine.time, uptime: uptime)?.aligned(with: environment.time)
   }
 
-  package var quorumTime: QuorumTime? {
-    if PlantedNodeFault.ownClockDecides.isPlanted { return QuorumTime(ofOnlyVoter: believedTime) }
-    return state.clocks.members.quorumTime(own: believedTime, uptime: uptime)?.aligned(with: environment.time)
+  package var ages: Ages? {
+    guard let history = state.clocks.keeper.history, let quorumTime else { return nil }
+    let now = environment.time
+    // A process that was frozen may get here before its next review.
+    return Ages(history, now: min(now, history.end.believable), quorum: quorumTime)
   }
 
   func changeClocks(_ change: (inout MemberClocks) -> Void) {
@@ -34,11 +42,47 @@ extension Replica {
     clock.setPlausibleRange(state.clocks.members.plausibleRange)
   }
 
-  /// Call it once a second.
+  /// Call it once a second, and outside a step of the core.
   func reviewClock() {
+    guard !state.shutdown.isClosed else { return }
     let machine = clock.machine.time
-    _ = state.clocks.own.advance(clock: machine, uptime: uptime)
-    let corrected = clock.corrected(machine)
+    let time = clock.corrected(machine)
+    let hold = retentionStatus.note.hold
+    let views = state.views
+    let step = state.clocks.keeper.review(time: time, uptime: uptime, leading: termAsLeader, hold: hold) {
+      views.proposed.state.map { Timekeeper.Source(stored: ClockHistory(storedIn: $0.queues), origins: $0.termOrigins) }
+    }
+    clock.accept(time)
+    if state.clocks.keeper.needsStoring { storeClockHistory() }
+    if let step {
+      let size = step + (state.clocks.recentStep?.size ?? .zero)
+      // A step is explained if it goes to the other voters' time, or undoes the last one.
+      let isExplained = time != machine || max(size, .zero - size) <= ClockHistory.tolerance
+      state.clocks.recentStep = isExplained ? nil : (size, uptime)
+    } else if let since = state.clocks.recentStep?.uptime, uptime - since > Self.stepReportTime {
+      state.clocks.recentStep = nil
+    }
+    reportClock(machine: machine, corrected: time)
+  }
+
+  private func storeClockHistory() {
+    // The reserve of a full disk is for the entries that free space.
+    guard decidesRetention, !state.disk.isFull, let history = state.clocks.keeper.history,
+      let version = state.views.proposed.clusterVersion
+    else { return }
+    var entries = version.has(.clockHistory) ? [history.entry] : []
+    if state.clocks.keeper.wentBack, version >= .topics {
+      // A merge gives the records of one segment ascending times.
+      entries.insert(.mergeChange(.endSegment, timestamp: history.end), at: 0)
+    }
+    state.clocks.keeper.stored(at: uptime)
+    guard !entries.isEmpty else { return }
+    propose(entries) { [self, term = termAsLeader] error in
+      if error != nil { state.clocks.keeper.storingFailed(in: term) }
+    }
+  }
+
+  private func reportClock(machine: Timestamp, corrected: Timestamp) {
     var offset = machine.seconds(after: corrected)
     var problem: String?
     if corrected != machine {
@@ -46,9 +90,13 @@ extension Replica {
         "its clock is \(offset.magnitude) s \(offset > 0 ? "ahead of" : "behind") those of the other voters, so it goes by theirs: correct it"
     } else if let reached = quorumTime?.timestamp, machine > reached.believable {
       offset = machine.seconds(after: reached)
+      problem = "its clock is \(offset) s ahead of the time that a quorum has reached: compare the members' clocks"
+    } else if let step = state.clocks.recentStep?.size {
+      offset = step.components.seconds
+      let event = offset > 0 ? "jumped ahead by \(step.roughly)" : "gone back by \((.zero - step).roughly)"
       problem =
-        "its clock is \(offset) s ahead of the time that a quorum has reached, by which retention, holds and delays go: "
-        + "compare the members' clocks. A leap is believed after an hour, or a restart"
+        "the time has \(event), which makes nothing expire: correct the clock if it is wrong now. "
+        + "Otherwise this notice ends within an hour"
     }
     state.clocks.offset.record(offset)
     let earlier = exchange(&state.clocks.problem, with: problem)
@@ -58,4 +106,8 @@ extension Replica {
       logger.notice("the clocks agree again")
     }
   }
+}
+
+extension Timestamp {
+  func seconds(after other: Timestamp) -> Int64 { (microseconds - other.microseconds) / 1_000_000 }
 }

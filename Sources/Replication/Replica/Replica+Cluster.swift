@@ -171,6 +171,7 @@ extension Replica: ClusterControl {
         "leader": "\(summary.leader.map(\.description) ?? "none")",
       ])
     reviewStall()
+    if state.isLeader { state.deliveries.add { self.reviewClock() } }
     if summary.leader != nil { tellLeaderWaiters() }
   }
 

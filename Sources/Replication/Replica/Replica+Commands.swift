@@ -28,8 +28,10 @@ extension Replica {
     if !command.proposesOpenTurnFirst, let overload = overload(adding: plan.entries.reduce(0) { $0 + $1.byteCount }) {
       return completion(.failure(.notWritten(overload)))
     }
+    let deletions = state.views.proposed.topics.map { command.deletions(by: plan.entries, in: $0) } ?? []
     append(plan.entries, records: plan.records) { error in
       if let error { return completion(.failure(.notWritten(error))) }
+      self.record(deletions)
       guard stage == .readable else { return completion(answer) }
       self.whenCommittedIsReadable { completion($0.map { .failure(.notWritten($0)) } ?? answer) }
     }
@@ -75,16 +77,14 @@ extension Replica {
   /// Aborts transactions that have timed out, for consumers wait behind them.
   func expireTransactions() {
     guard state.isLeader else { return }
-    // Idle IDs are kept for a week, and may be a million.
-    let includesIdle =
-      (environment.now.uptimeNanoseconds / 1_000_000_000).isMultiple(of: Self.idleCheckSeconds)
-      && quorumTime.map { environment.time <= $0.timestamp.believable } == true
-    let overdue = state.views.proposed.transactions?.overdue(at: environment.time, includesIdle: includesIdle)
-    for name in overdue?.sorted() ?? [] {
-      if state.views.proposed.transactions?.sessions[name]?.phase == .open {
-        logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
-      }
+    for name in state.views.proposed.transactions?.overdue(at: environment.time).sorted() ?? [] {
+      logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
       submit(.transaction(name, .expire)) { _ in }
     }
+    // Idle IDs are kept for a week, and may be a million.
+    guard (environment.now.uptimeNanoseconds / 1_000_000_000).isMultiple(of: Self.idleCheckSeconds), let ages else {
+      return
+    }
+    for deletion in state.views.proposed.transactions?.expiries(by: ages) ?? [] { submit(.expiry(deletion)) { _ in } }
   }
 }

@@ -31,7 +31,6 @@ extension Replica {
     var status: NodeStatus
     /// The time that stamps entries.
     var now: Timestamp
-    var believedTime: Timestamp
     var members: MemberClocks
     /// See ``SpaceEstimate/proposedBytes``.
     var proposedBytes: UInt64
@@ -47,7 +46,7 @@ extension Replica {
       state.views.committed.state.map {
         FileView(
           committed: CommittedState($0, end: state.views.end), status: nodeStatus, now: environment.time,
-          believedTime: believedTime, members: state.clocks.members,
+          members: state.clocks.members,
           proposedBytes: state.files.space.proposedBytes)
       }
     }.get()
@@ -75,8 +74,8 @@ extension Replica {
   func noteOwnSpace(_ space: DiskSpace?) { eventLoop.execute { self.state.files.space.ownSpace = space } }
 
   /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since.
-  func commit(_ entries: [RecordBatch], plannedBy view: FileView) async throws {
-    try await commit(entries) { [self] in
+  func commit(_ entries: [RecordBatch], deleting deletions: [Deletion], plannedBy view: FileView) async throws {
+    try await commit(entries, deleting: deletions) { [self] in
       retentionStatus.note.hold == view.status.retention.note.hold
         && state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
         && state.views.proposed.state?.losesJobs(by: entries) == false
@@ -85,14 +84,19 @@ extension Replica {
 
   /// The same for a change that is true whatever has happened since.
   func commit(_ change: MergeChange) async throws {
-    try await commit([.mergeChange(change, timestamp: environment.time)]) { true }
+    try await commit([.mergeChange(change, timestamp: environment.time)], deleting: []) { true }
   }
 
-  private func commit(_ entries: [RecordBatch], if isCurrent: @escaping @Sendable () -> Bool) async throws {
+  private func commit(
+    _ entries: [RecordBatch], deleting deletions: [Deletion], if isCurrent: @escaping @Sendable () -> Bool
+  ) async throws {
     try await awaitQuorum { [self] done in
       proposeTurn()
       guard !entries.isEmpty, decidesRetention, isCurrent() else { return done.succeed() }
-      propose(entries) { _ in done.succeed() }
+      propose(entries) { error in
+        if error == nil { self.record(deletions) }
+        done.succeed()
+      }
     }
   }
 

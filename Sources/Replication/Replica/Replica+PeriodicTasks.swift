@@ -3,6 +3,7 @@ import LogFormat
 import Logging
 package import NIOCore
 import Raft
+import ReplicaInterface
 import ReplicatedState
 
 extension Replica {
@@ -28,6 +29,7 @@ extension Replica {
     reportRefusingMembers()
     reportProducerRefusal()
     recordProgress()
+    state.deletions.endWindow(at: environment.now)
     correctAddress()
     continueNewCluster()
     noteClusterBegun()

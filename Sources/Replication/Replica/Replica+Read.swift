@@ -205,11 +205,10 @@ extension Replica: ReplicatedLog {
 
   package func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset> {
     guard let extent = extent(of: partition, .readUncommitted) else { return eventLoop.makeSucceededFuture(Offset(0)) }
-    return remote.read(waits: true) { [log, environment] in
-      let now = environment.time
+    return remote.read(waits: true) { [log, ages = ages ?? Ages(at: environment.time)] in
       let found =
         partition == .log
-        ? try log.offset(at: time, now: now) : try log.offset(of: partition, at: time, now: now) ?? extent.end
+        ? try log.offset(at: time, ages: ages) : try log.offset(of: partition, at: time, ages: ages) ?? extent.end
       return min(max(found, extent.start), extent.end)
     }.flatMapErrorThrowing { throw self.readError($0) }
   }

@@ -11,15 +11,27 @@ extension Replica {
   var retentionStatus: RetentionStatus {
     var status = state.files.retention
     status.outgoingNote = status.note
-    status.time = quorumTime
+    status.ages = ages
+    let own = DeletionSettings(retention: RetentionPolicy(), offsetsRetention: configuration.offsetsRetention)
+    status.offsetsRetention = state.clocks.members.safest(with: own).offsetsRetention
     // Without a quorum's time nothing is deleted, and this node's only serves to show the hold.
-    let time = status.time?.timestamp ?? believedTime
-    status.isHeld = status.note.hold?.isInForce(at: time) ?? false
+    let time = quorumTime?.timestamp ?? environment.time
+    status.isHeld = adjusted(status.note.hold)?.isInForce(at: time) ?? false
     if (state.views.proposed.clusterVersion ?? lastKnownVersion).has(.holdsInLog) {
       addTable(to: &status, at: time)
     }
+    status.adjustedHold = adjusted(status.note.hold)
     if !state.isLeader { (status.diskProblem, status.archiveProblem) = (nil, nil) }
     return status
+  }
+
+  private func adjusted(_ hold: RetentionHold?) -> RetentionHold? {
+    hold.map { state.clocks.keeper.history?.adjusting($0) ?? $0 }
+  }
+
+  func record(_ deletions: [Deletion]) {
+    guard !deletions.isEmpty else { return }
+    state.deletions.record(deletions, in: state.views.proposed.topics ?? TopicTable(), at: environment.now)
   }
 
   private func addTable(to status: inout RetentionStatus, at time: Timestamp) {
@@ -28,7 +40,7 @@ extension Replica {
     let appliedHold = applied.hold(withNoted: status.note.hold, in: clusterID)
     status.note.hold = newest.hold(withNoted: status.note.hold, in: clusterID)
     // A hold counts as soon as it is proposed, and its end only once that is committed.
-    status.isHeld = [appliedHold, status.note.hold].contains { $0?.isInForce(at: time) == true }
+    status.isHeld = [appliedHold, status.note.hold].contains { adjusted($0)?.isInForce(at: time) == true }
     status.informedIn = nil
     guard applied.cluster == clusterID else { return status.source = .notesUntilAdopted }
 

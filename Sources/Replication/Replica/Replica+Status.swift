@@ -27,9 +27,9 @@ extension Replica {
     guard let committed = state.views.committed.state else { return nil }
     // The committed view skips the records of `log`, and so their bytes. What is not committed yet takes space too.
     let stored = state.views.proposed.state ?? committed
-    return environment.runBlocking { [log, end = state.views.end, environment] in
+    return environment.runBlocking { [log, end = state.views.end, ages = ages ?? Ages(at: environment.time)] in
       var survey = previous.log
-      try survey.update(log, stored, end: end, now: environment.time)
+      try survey.update(log, stored, end: end, ages: ages)
       return DiskSurvey(log: survey, volume: log.volume)
     }
   }

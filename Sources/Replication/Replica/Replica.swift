@@ -29,6 +29,7 @@ package final class Replica: Sendable {
     package var initialClusterVersion: ClusterVersion
     /// The newest version that this node advertises and accepts. Only tests set one that is not released.
     package var supportedVersion = ClusterVersion.released
+    package var offsetsRetention = DeletionSettings.defaultOffsetsRetention
     package var followerMode = FollowerMode.Settings()
     /// Whether a write-only follower bypasses the page cache.
     package var allowsDirectWrites = true

@@ -31,6 +31,7 @@ final class ReplicaState {
   var secondsSinceSharing = 0
   var files = FileState()
   var clocks: ClockState
+  var deletions: DeletionLog
   var peers = Peers()
   var affiliation: Affiliation
   var reports = Reports()
@@ -47,7 +48,11 @@ final class ReplicaState {
     cluster = Cluster(
       role: core.status.role, members: core.status.configuration?.configuration, leaderlessSince: environment.now)
     affiliation = Affiliation(core, log.metadata)
-    clocks = ClockState(members: MemberClocks(of: core.peer))
+    clocks = ClockState(
+      members: MemberClocks(of: core.peer),
+      keeper: Timekeeper(
+        tail: log.times, time: environment.time, uptime: .nanoseconds(environment.now.uptimeNanoseconds)))
+    deletions = DeletionLog(logger: logger)
     clocks.members.setMembers(core.status.configuration?.configuration)
     views = StateViews(log.derivedState, start: log.start, end: log.flushedEnd)
     proposals = Proposals(

@@ -2,22 +2,29 @@ import CommitLog
 import LogFormat
 import NIOCore
 import ReplicaInterface
+import ReplicatedState
 import Synchronization
 
 /// An environment whose wall clock yields to a quorum of the other voters. A leader with a wrong clock would otherwise stamp records,
 /// holds and backups with times that the next leader acts on.
+///
+/// It takes a step only in ``accept(_:)``, so that the history has the step before any entry has the new time.
 final class CorrectedEnvironment: NodeEnvironment {
   private static let toleranceMicroseconds = Int64(QuorumTime.tolerance / .microseconds(1))
+  private static let stepMicroseconds = Int64(ClockHistory.tolerance / .microseconds(1))
 
   let machine: any NodeEnvironment
   let eventLoop: any EventLoop
   /// ``MemberClocks/plausibleRange``, in microseconds.
   private let earliest = Atomic(Int64.min)
   private let latest = Atomic(Int64.max)
+  /// The accepted time at an uptime of zero, in microseconds.
+  private let origin = Atomic(Int64(0))
 
   init(_ machine: any NodeEnvironment) {
     self.machine = machine
     eventLoop = machine.eventLoop
+    accept(machine.time)
   }
 
   func setPlausibleRange(_ range: ClosedRange<Timestamp>) {
@@ -25,10 +32,20 @@ final class CorrectedEnvironment: NodeEnvironment {
     latest.store(range.upperBound.microseconds, ordering: .relaxed)
   }
 
-  var time: Timestamp { corrected(machine.time) }
+  private var uptime: Int64 { Int64(machine.now.uptimeNanoseconds / 1000) }
 
-  func corrected(_ clock: Timestamp) -> Timestamp {
-    let uptime = Int64(machine.now.uptimeNanoseconds / 1000)
+  func accept(_ time: Timestamp) { origin.store(time.microseconds - uptime, ordering: .relaxed) }
+
+  var time: Timestamp {
+    let uptime = uptime
+    let time = corrected(machine.time, uptime: uptime)
+    let expected = origin.load(ordering: .relaxed) + uptime
+    return (time.microseconds &- expected).magnitude <= Self.stepMicroseconds ? time : Timestamp(microseconds: expected)
+  }
+
+  func corrected(_ clock: Timestamp) -> Timestamp { corrected(clock, uptime: uptime) }
+
+  private func corrected(_ clock: Timestamp, uptime: Int64) -> Timestamp {
     let own = clock.microseconds - uptime
     let nearest = min(max(own, earliest.load(ordering: .relaxed)), latest.load(ordering: .relaxed))
     let agrees = nearest >= own - Self.toleranceMicroseconds && nearest <= own + Self.toleranceMicroseconds

@@ -10,7 +10,7 @@ struct MemberClocks {
   private struct Reading {
     /// The member read its clock between the question and the answer.
     var clock: ClosedRange<Timestamp>
-    /// Without a recent leap.
+    /// The least time that it has reached, by its last answer.
     var believed: Timestamp
     var deletion: DeletionSettings?
   }
@@ -44,9 +44,6 @@ struct MemberClocks {
       clock: range, believed: report.time.advanced(by: .zero - uptime.upperBound), deletion: report.deletion)
   }
 
-  func times(at uptime: Duration) -> [Peer: Timestamp] { readings.mapValues { $0.believed.advanced(by: uptime) } }
-
-  /// - Parameter own: this node's clock, without a recent leap.
   func quorumTime(own: Timestamp, uptime: Duration) -> QuorumTime? {
     QuorumTime(
       clocks: others.map { $0.believed.advanced(by: uptime) } + (voters.contains(peer) ? [own] : []), quorum: quorum)

@@ -70,7 +70,7 @@ extension MergeSimulation {
     var limits = limits
     if isHindered { limits.spaceBytes = oneOf(.max, .max, .max, 1000, 0) }
     if isHindered, below(2) == 0, let archiver { limits.wantedFrom = archiver.wantedFrom }
-    try survey.update(replicas[leader].log, model.state, end: replicas[leader].log.flushedEnd, now: now)
+    try survey.update(replicas[leader].log, model.state, end: replicas[leader].log.flushedEnd, ages: Ages(at: now))
     let plan = MergePlanner(survey, limits, now: now).plan
     let entries = plan.entries.map(plantingFaults)
     if let pause = plan.pause { try check(pause, limits) }

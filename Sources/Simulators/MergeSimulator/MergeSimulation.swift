@@ -204,7 +204,7 @@ package final class MergeSimulation {
         promised += times.map { ($0, archiver.folder.name) }
       }
       note("uploads", "\(archiver.index.periods)")
-      try await archiver.collect(at: QuorumTime(ofOnlyVoter: now))
+      try await archiver.collect(by: Ages(at: now))
       if replica.isCurrent, !replica.mayLack {
         try await archiver.check(before: replica.log.flushedEnd.nextIndex, now: now)
       }

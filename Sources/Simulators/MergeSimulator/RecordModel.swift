@@ -178,7 +178,9 @@ struct RecordModel {
   private func compareTimes(of partition: PartitionNumber, _ present: [Int], in log: Log, now: Timestamp) throws {
     guard let all = records[partition], !present.isEmpty else { return }
     let time = all[present[present.count / 2]].appendTime
-    let found = try partition == .log ? log.offset(at: time, now: now) : log.offset(of: partition, at: time, now: now)
+    let found =
+      try partition == .log
+      ? log.offset(at: time, ages: Ages(at: now)) : log.offset(of: partition, at: time, ages: Ages(at: now))
     guard let found = found.map({ max(Int($0.rawValue), start(of: partition)) }),
       let expected = present.first(where: { all[$0].appendTime >= time }),
       everCompacted.contains(partition) ? found <= expected : found == expected

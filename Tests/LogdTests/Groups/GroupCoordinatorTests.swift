@@ -152,7 +152,8 @@ import Testing
     /// - Returns: the topics in which the group has offsets then.
     func expire(_ group: String, afterDays days: Int) async throws -> [String] {
       let _: Bool = try await ask { coordinator, answer in
-        coordinator.expire(at: QuorumTime(ofOnlyVoter: Timestamp.now.advanced(by: .seconds(days * 86_400))))
+        coordinator.expire(
+          by: Ages(at: Timestamp.now.advanced(by: .seconds(days * 86_400))), after: .seconds(7 * 86_400))
         // Any entry will do: once it is committed, so is all that expiry has proposed.
         replica.submit(.transaction("t", .start(current: nil, timeoutMilliseconds: 600_000, unusedID: 1))) { _ in
           replica.confirmEnd { _ in answer(true) }

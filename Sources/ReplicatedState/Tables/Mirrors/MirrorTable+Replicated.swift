@@ -34,6 +34,19 @@ package struct MirrorTableCommand: TableCommand {
     if case .copy(let copies) = request { copies.reduce(0) { $0 + $1.byteCount } } else { nil }
   }
 
+  package func deletions(by entries: [RecordBatch], in topics: TopicTable) -> [Deletion] {
+    let changes = entries.flatMap { entry in
+      entry.kind == .records ? entry.changes : (try? [StateChange(kind: entry.kind, payload: entry.payload)]) ?? []
+    }
+    return changes.compactMap { change in
+      guard case .table(let table) = change,
+        case .advance(let id, let index, let start, _)? = table.base as? MirrorChange,
+        let number = topics.topic(id)?.partitions.dropFirst(index).first
+      else { return nil }
+      return topics.records(of: number, before: start).map { Deletion($0, by: .mirror) }
+    }
+  }
+
   package func entries(
     in state: DerivedState, at time: Timestamp, maximumEntryBytes: Int
   ) throws(MirrorRefusal) -> [RecordBatch] {

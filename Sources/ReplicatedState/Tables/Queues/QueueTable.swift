@@ -23,9 +23,13 @@ package struct QueueTable: Hashable, Sendable {
 
   package subscript(name: String) -> Group? { groups[ExactText(name)] }
 
+  /// The names of the clients' groups, in no order.
+  package var names: [ExactText] { groups.keys.filter { $0.text != ClockHistory.groupName } }
+
   /// Returns the reason why the table cannot hold a group of this name, if any.
   package static func problem(ofName name: String) -> String? {
-    ExactText(name).problem(as: "the group's name", maximumBytes: maximumNameBytes)
+    guard name != ClockHistory.groupName else { return "the name \(name) is reserved for the servers" }
+    return ExactText(name).problem(as: "the group's name", maximumBytes: maximumNameBytes)
   }
 
   /// The leader keeps the table far below its largest size, because it counts a whole range for each record that it delivers.

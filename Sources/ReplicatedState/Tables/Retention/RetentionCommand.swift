@@ -17,16 +17,18 @@ package enum RetentionCommand: TableCommand {
     in state: DerivedState, at time: Timestamp, maximumEntryBytes: Int
   ) throws(NoRefusal) -> [RecordBatch] {
     var table = state.retention
+    // An earlier leader's clock may be a little ahead of this one.
+    let requestTime = state.maximumAppendTime <= time.believable ? state.maximumAppendTime : time
     switch self {
     case .adopt(let cluster, let term, let hold, let erasedBefore, let requestedIndex):
       guard table.cluster != cluster else { return [] }
       table.hold = table.hold(withNoted: hold, in: cluster)
       table.cluster = cluster
       table.adoptedIn = term
-      table.requestErasure(before: requestedIndex, at: state.maximumAppendTime)
+      table.requestErasure(before: requestedIndex, at: requestTime)
       if let erasedBefore { table.noteErased(before: erasedBefore) }
     case .setHold(let hold): table.hold = hold
-    case .requestErasure(let index): table.requestErasure(before: index, at: state.maximumAppendTime)
+    case .requestErasure(let index): table.requestErasure(before: index, at: requestTime)
     case .finishErasure(let index, let erasedBefore):
       table.erasedIndex = max(table.erasedIndex, index)
       table.noteErased(before: erasedBefore)

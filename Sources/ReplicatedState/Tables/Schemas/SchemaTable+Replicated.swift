@@ -72,6 +72,13 @@ package struct SchemaChanges: TableChange, TableCommand {
     return addsVersion ? encoded().readableBytes : nil
   }
 
+  package func deletions(by entries: [RecordBatch], in topics: TopicTable) -> [Deletion] {
+    changes.compactMap { change in
+      guard case .purge(let subject, let versions) = change else { return nil }
+      return Deletion(.schemas(subject: subject.text, versions: versions), by: .request)
+    }
+  }
+
   package func entries(
     in state: DerivedState, at time: Timestamp, maximumEntryBytes: Int
   ) throws(TooLarge) -> [RecordBatch] {

@@ -217,12 +217,17 @@ extension TransactionTable {
     } catch { return error }
   }
 
-  /// Names whose transaction has timed out, or that nobody uses any more.
-  ///
-  /// - Parameter includesIdle: false: only open transactions are looked at, which is much faster.
-  package func overdue(at now: Timestamp, includesIdle: Bool = true) -> [String] {
-    (includesIdle ? sessions.values.filter { $0.isOverdue(at: now) } : openSessions.filter { $0.isOverdue(at: now) })
-      .map(\.name)
+  /// Names whose transaction has timed out.
+  package func overdue(at now: Timestamp) -> [String] { openSessions.filter { $0.isOverdue(at: now) }.map(\.name) }
+
+  /// Returns the expiries of the transactional IDs that nobody has used for their retention.
+  package func expiries(by ages: Ages) -> [Deletion] {
+    let limit = TransactionPlanner.retention
+    return sessions.values.filter {
+      $0.phase != .open && $0.isOverdue(at: ages.now) && ages.runningAge(of: $0.since) > limit
+    }
+    .sorted { $0.name < $1.name }
+    .map { Deletion(.transactionalID($0.name), by: .disuse(ages.runningAge(of: $0.since), limit: limit)) }
   }
 
   fileprivate func session(_ name: String, of producer: ProducerEpoch) throws(TransactionRefusal) -> Session {

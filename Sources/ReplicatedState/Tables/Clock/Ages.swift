@@ -1,0 +1,48 @@
+package import LogFormat
+
+/// Tells how old the timestamps of a log are at least. Whatever expires is judged by this type, and never by a clock.
+package struct Ages: Sendable {
+  /// Dates every timestamp as it reads.
+  package static let faceValue = Ages(at: .distantFuture)
+
+  /// The time of the clock that stamps entries.
+  package let now: Timestamp
+  private var history: ClockHistory
+  /// The microseconds at the end of the history that this clock, and a quorum's clocks, have not reached.
+  private let unreached: (own: Int64, quorum: Int64)
+
+  /// - Parameter history: The cluster has run from its end until `now`.
+  package init(_ history: ClockHistory, now: Timestamp, quorum: QuorumTime) {
+    self.now = now
+    self.history = history
+    self.history.run(until: now)
+    let end = self.history.end.bounded
+    unreached = (end - now.bounded, end - min(now, quorum.timestamp).bounded)
+  }
+
+  /// Makes the ages of a cluster that has always run, with a clock that was always right.
+  package init(at now: Timestamp) { self.init(ClockHistory(), now: now, quorum: QuorumTime(ofOnlyVoter: now)) }
+
+  /// Returns the time for which the cluster has run since `time`, plus its downtime.
+  package func age(of time: Timestamp) -> Duration { .microseconds(microseconds(since: time...time)) }
+
+  /// Returns the time for which the cluster has run since `time`.
+  package func runningAge(of time: Timestamp) -> Duration {
+    .microseconds(max(0, history.time(since: time...time).running - unreached.own))
+  }
+
+  /// Returns the time that is as far before ``now`` as `time` is old.
+  package func date(of time: Timestamp) -> Timestamp { latestDate(in: time...time) }
+
+  package func latestDate(in times: ClosedRange<Timestamp>) -> Timestamp {
+    Timestamp(microseconds: now.bounded - microseconds(since: times))
+  }
+
+  /// Whether entries that were appended after `time` may have earlier timestamps.
+  package func clockWentBack(after time: Timestamp) -> Bool { history.wentBack(after: time) }
+
+  private func microseconds(since times: ClosedRange<Timestamp>) -> Int64 {
+    let (elapsed, running) = history.time(since: times)
+    return max(0, elapsed - unreached.quorum, running - unreached.own)
+  }
+}

@@ -1,0 +1,37 @@
+package import LogFormat
+
+/// The history is a setting of a reserved group, which earlier releases replicate without understanding it.
+/// docs/internals/formats.md has the layout.
+extension ClockHistory {
+  /// Clients cannot name this group.
+  package static let groupName = "__proglog_clock"
+  private static let key = "proglog.internal.clock"
+  /// The header and each span have this many numbers.
+  private static let rowLength = 4
+
+  /// Returns nil if the table has no history, or none that is valid.
+  package init?(storedIn table: QueueTable) {
+    guard let text = table[Self.groupName]?.settings[Self.key] else { return nil }
+    let rows = text.split(separator: ";").map { $0.split(separator: ",").compactMap { Int64($0, radix: 16) } }
+    guard (2...Self.maximumSpans + 1).contains(rows.count), rows.allSatisfy({ $0.count == Self.rowLength }),
+      rows.joined().allSatisfy({ $0.magnitude <= Timestamp.latestMicroseconds }), rows[0][0] >= 0
+    else { return nil }
+    self.init()
+    term = Term(UInt64(rows[0][0]))
+    deficit = rows[0][1]
+    holdEnd = rows[0][2]
+    holdShift = rows[0][3]
+    spans = rows.dropFirst().map { Span(first: $0[0], last: $0[1], elapsed: $0[2], running: $0[3]) }
+    for span in spans where span.first < 0 || span.running < 0 || span.running > span.elapsed { return nil }
+    for span in spans where span.elapsed > span.last - span.first { return nil }
+  }
+
+  /// The entry that stores the history. The cluster must have ``Feature/clockHistory``.
+  package var entry: RecordBatch {
+    let header = [Int64(clamping: term.rawValue), deficit, holdEnd, holdShift]
+    let rows = [header] + spans.map { [$0.first, $0.last, $0.elapsed, $0.running] }
+    let text = rows.map { $0.map { String($0, radix: 16) }.joined(separator: ",") }.joined(separator: ";")
+    let change = QueueChange(Self.groupName, .configure(user: "", settings: [Self.key: text]))
+    return .change(StateChange(QueueChanges([change])), timestamp: end)
+  }
+}

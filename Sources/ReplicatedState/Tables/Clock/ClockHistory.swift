@@ -1,0 +1,228 @@
+package import LogFormat
+
+/// The times that the leaders' clocks have shown, and how much time is known to have passed meanwhile.
+///
+/// A timestamp alone tells no age: the clock may have been wrong then, or may be wrong now. So an age is the time that
+/// has passed since the clock *last* showed that timestamp. Every doubt makes it smaller.
+package struct ClockHistory: Hashable, Sendable {
+  /// A stretch in which the clock did not step. Durations are in microseconds.
+  struct Span: Hashable {
+    var first: Int64
+    var last: Int64
+    /// The time that counts toward ages. If it is less than the span's length, the end of the span does not count.
+    var elapsed: Int64
+    /// The part of `elapsed` for which the cluster is known to have run.
+    var running: Int64
+  }
+
+  /// A clock that moves by less has not stepped. Maintained clocks stay far within it.
+  package static let tolerance = Duration.seconds(60)
+  /// A leader stores the history this often, so an idle cluster knows to the hour when it last ran.
+  package static let storeInterval = Duration.seconds(3600)
+  /// This many spans take under 2 KiB in an entry. Beyond it, the shortest for their age are joined.
+  static let maximumSpans = 32
+  private static let toleranceMicroseconds = Int64(tolerance / .microseconds(1))
+  private static let intervalMicroseconds = Int64(storeInterval / .microseconds(1))
+
+  /// The oldest span comes first, and there is always one.
+  var spans = [Span(first: 0, last: 0, elapsed: 0, running: 0)]
+  /// How far the clock has gone back without coming forward again. Meanwhile, what looks like downtime may be the
+  /// clock's correction.
+  var deficit: Int64 = 0
+  /// The last term that the history covers.
+  var term = Term(0)
+  /// The ``RetentionHold/until`` of the hold at the last step, and the sum of the steps since that hold was set.
+  var holdEnd: Int64 = 0
+  var holdShift: Int64 = 0
+
+  package init() {}
+
+  /// The time that the clock showed last.
+  package var end: Timestamp { Timestamp(microseconds: last) }
+
+  /// Whether the clock has gone back, so that downtime does not count.
+  package var isSetBack: Bool { deficit > 0 }
+
+  private var last: Int64 { spans[spans.count - 1].last }
+
+  // MARK: Events
+
+  /// The cluster has run until the clock showed `time`.
+  package mutating func run(until time: Timestamp) {
+    let length = time.bounded - last
+    if length > 0 { append(Span(first: last, last: time.bounded, elapsed: length, running: length)) }
+  }
+
+  /// The clock was set to `time`, or the machine has slept until then.
+  package mutating func step(to time: Timestamp, hold: RetentionHold?) {
+    let step = time.bounded - last
+    if let hold { shift(hold, by: step, to: time) }
+    // The clock may have been ahead, and what it showed as downtime never passed.
+    if step < 0 { takeBack(-step, includingRunning: false) }
+    changeDeficit(by: -step)
+    append(Span(first: time.bounded, last: time.bounded, elapsed: 0, running: 0))
+  }
+
+  /// The cluster was down or had no leader, and the clock now shows `time`.
+  package mutating func resume(at time: Timestamp, hold: RetentionHold?) {
+    let gap = time.bounded - last
+    if gap < -Self.toleranceMicroseconds || (isSetBack && gap > Self.toleranceMicroseconds) {
+      step(to: time, hold: hold)
+    } else if gap > 0 {
+      append(Span(first: last, last: time.bounded, elapsed: gap, running: 0))
+    }
+  }
+
+  /// Adds what the log tells of the time since the history was stored. Earlier releases stored none.
+  ///
+  /// - Parameter newTerm: The term that follows `tail`.
+  package mutating func catchUp(with tail: LogTail, origins: TermOrigins, before newTerm: Term) {
+    if tail.term == term, let newest = tail.newest, newest.bounded - last <= 2 * Self.intervalMicroseconds {
+      run(until: newest)
+    }
+    for time in origins.times(after: term, before: newTerm) { infer(time) }
+    if let latest = tail.latest, spans.allSatisfy({ $0.last < latest.bounded }) { infer(latest) }
+    if let newest = tail.newest { infer(newest) }
+    term = newTerm
+  }
+
+  /// An entry has this timestamp, and nothing is known of the clock's way there.
+  private mutating func infer(_ time: Timestamp) {
+    let gap = time.bounded - last
+    if gap < -Self.toleranceMicroseconds {
+      // The clock may have gone back further, and stamped entries with times that an earlier span has.
+      takeBack(-gap, includingRunning: true)
+      changeDeficit(by: -gap)
+      append(Span(first: time.bounded, last: time.bounded, elapsed: 0, running: 0))
+    } else if gap > 0 {
+      append(Span(first: last, last: time.bounded, elapsed: isSetBack ? 0 : gap, running: 0))
+      changeDeficit(by: -gap)
+    }
+  }
+
+  private mutating func changeDeficit(by change: Int64) {
+    deficit = min(deficit + change, Timestamp.latestMicroseconds)
+    if deficit <= Self.toleranceMicroseconds { deficit = 0 }
+  }
+
+  private mutating func takeBack(_ time: Int64, includingRunning: Bool) {
+    var rest = time
+    for index in spans.indices.reversed() {
+      let taken = min(rest, spans[index].elapsed - (includingRunning ? 0 : spans[index].running))
+      spans[index].elapsed -= taken
+      spans[index].running = min(spans[index].running, spans[index].elapsed)
+      rest -= taken
+    }
+  }
+
+  private mutating func append(_ span: Span) {
+    spans.append(span)
+    if spans[spans.count - 2].continues(with: span) { return join(at: spans.count - 2) }
+    guard spans.count > Self.maximumSpans else { return }
+    var age: Int64 = 1
+    var best = (index: 0, share: Double.infinity)
+    for index in spans.indices.dropLast(2).reversed() {
+      age += spans[index + 2].elapsed
+      let share = Double(spans[index].elapsed + spans[index + 1].elapsed) / Double(age)
+      if share < best.share { best = (index, share) }
+    }
+    join(at: best.index)
+  }
+
+  /// No age grows by joining two spans.
+  private mutating func join(at index: Int) {
+    let earlier = spans.remove(at: index)
+    if spans[index].first >= earlier.last {
+      spans[index].elapsed += earlier.elapsed
+      spans[index].running += earlier.running
+    }
+    spans[index].first = min(spans[index].first, earlier.first)
+    spans[index].last = max(spans[index].last, earlier.last)
+  }
+
+  // MARK: Ages
+
+  /// Returns the microseconds that have passed since the clock last showed one of these times.
+  func time(since times: ClosedRange<Timestamp>) -> (elapsed: Int64, running: Int64) {
+    let index = lastSpan(showing: times)
+    let position = max(0, times.upperBound.bounded - spans[index].first)
+    var elapsed = max(0, spans[index].elapsed - position)
+    var running = max(0, spans[index].running - position)
+    for span in spans[(index + 1)...] {
+      elapsed += span.elapsed
+      running += span.running
+    }
+    return (elapsed, running)
+  }
+
+  /// Whether the clock has gone back since it last showed `time`.
+  func wentBack(after time: Timestamp) -> Bool {
+    spans.indices.dropFirst(lastSpan(showing: time...time) + 1).contains { spans[$0].first < spans[$0 - 1].last }
+  }
+
+  private func lastSpan(showing times: ClosedRange<Timestamp>) -> Int {
+    let lower = times.lowerBound.bounded
+    let upper = times.upperBound.bounded
+    // A time that no span has belongs to the nearest one below it.
+    var nearest: Int?
+    for index in spans.indices.reversed() {
+      let span = spans[index]
+      // Clocks differ a little after a step, and a cluster runs on for a while after its last entry.
+      let followsStep = index > 0 && spans[index - 1].last != span.first
+      guard span.first - (followsStep ? Self.toleranceMicroseconds : 0) <= upper else { continue }
+      if lower <= span.last + Self.intervalMicroseconds { return index }
+      if nearest.map({ spans[$0].last < span.last }) ?? true { nearest = index }
+    }
+    return nearest ?? 0
+  }
+
+  // MARK: Holds
+
+  /// Returns the hold with the end that is in effect. A step of the clock may lengthen a hold, but never shortens it.
+  package func adjusting(_ hold: RetentionHold) -> RetentionHold {
+    var hold = hold
+    if hold.until == holdEnd, holdShift > Self.toleranceMicroseconds { hold.until += holdShift / 1_000_000 }
+    return hold
+  }
+
+  private mutating func shift(_ hold: RetentionHold, by step: Int64, to time: Timestamp) {
+    if hold.until != holdEnd { holdShift = 0 }
+    holdEnd = hold.until
+    // A restored node sets its hold before it leads, and so by the clock that has gone back.
+    let isByNewClock =
+      hold.state == .restored && hold.end <= time.advanced(by: .seconds(RetentionHold.defaultSeconds)).believable
+    guard step > 0 || !isByNewClock else { return }
+    holdShift = min(max(holdShift + step, -Timestamp.latestMicroseconds), Timestamp.latestMicroseconds)
+  }
+}
+
+extension ClockHistory.Span {
+  /// Whether one span can stand for both without changing an age.
+  fileprivate func continues(with next: Self) -> Bool {
+    last == next.first && elapsed == last - first && next.elapsed == next.last - next.first
+      && ((running == elapsed && next.running == next.elapsed) || running + next.running == 0)
+  }
+}
+
+/// The append times at the end of a log.
+package struct LogTail: Hashable, Sendable {
+  /// The term of the last entry.
+  package var term: Term
+  /// The append time of the last entry, if it is known.
+  package var newest: Timestamp?
+  /// The latest append time of any entry that was ever in the log.
+  package var latest: Timestamp?
+
+  package init(term: Term, newest: Timestamp?, latest: Timestamp?) {
+    self.term = term
+    self.newest = newest
+    self.latest = latest
+  }
+}
+
+extension Timestamp {
+  /// This is in the year 6536, beyond what Linux can set a clock to. The sum of all spans cannot overflow below it.
+  static let latestMicroseconds: Int64 = 1 << 57
+
+  var bounded: Int64 { min(max(microseconds, 0), Self.latestMicroseconds) }
+}

@@ -1,0 +1,113 @@
+import LogFormat
+import ReplicatedState
+
+/// Watches one node's clock for steps, and continues the ``ClockHistory`` while the node leads. It does no I/O.
+struct Timekeeper {
+  /// A process that stands still for longer was frozen, and the cluster was down. A shorter stall counts as running,
+  /// which takes little from the week that groups have by default.
+  private static let longestStall = Duration.seconds(13 * 3600)
+
+  /// The parts of the log that a history follows from.
+  struct Source {
+    var stored: ClockHistory?
+    var origins: TermOrigins
+  }
+
+  /// It is nil until the first review. A follower derives it from its log at each review.
+  private(set) var history: ClockHistory?
+  /// The term in which this node continues the history as the leader.
+  private(set) var term: Term?
+  /// Whether the leader has to store the history.
+  private(set) var needsStoring = false
+  /// Whether the clock has gone back since the history was stored.
+  private(set) var wentBack = false
+
+  private var tail: LogTail
+  /// The tail before the first entry of the last term.
+  private var earlierTail: LogTail
+  private var lastReview: (time: Timestamp, uptime: Duration)
+  /// The time to which this node last saw its clock jump ahead. The time before that is no downtime.
+  private var lastJump = Timestamp.distantPast
+  private var storedAt = Duration.zero
+
+  init(tail: LogTail, time: Timestamp, uptime: Duration) {
+    self.tail = tail
+    earlierTail = tail
+    lastReview = (time, uptime)
+  }
+
+  /// The log now ends with an entry of this term and time.
+  mutating func appended(in term: Term, at time: Timestamp) {
+    if term != tail.term { earlierTail = tail }
+    tail = LogTail(term: term, newest: time, latest: max(time, tail.latest ?? time))
+  }
+
+  /// A snapshot has replaced the log.
+  mutating func reset(to tail: LogTail) { self.tail = tail }
+
+  /// Call it once a second, and before a new leader appends anything but its first entry.
+  ///
+  /// - Parameters:
+  ///   - leading: The term in which this node leads, if it does.
+  ///   - source: Returns nil while the log's state is not known.
+  /// - Returns: The step of the clock since the last review. For a new leader, a step back since the log's last entry.
+  mutating func review(
+    time: Timestamp, uptime: Duration, leading: Term?, hold: RetentionHold?, source: () -> Source?
+  ) -> Duration? {
+    let passed = uptime - lastReview.uptime
+    let expected = lastReview.time.advanced(by: passed)
+    let step = Self.step(from: expected, to: time)
+    lastReview = (time, uptime)
+    if let step { lastJump = step > .zero ? time : .distantPast }
+    guard let leading, leading == term else {
+      return derive(from: source(), at: time, uptime: uptime, leading: leading, hold: hold) ?? step
+    }
+    if passed > Self.longestStall { history?.resume(at: expected, hold: hold) }
+    history?.run(until: step == nil ? time : expected)
+    if let step {
+      history?.step(to: time, hold: hold)
+      wentBack = wentBack || step < .zero
+    }
+    needsStoring = needsStoring || step != nil || uptime - storedAt >= ClockHistory.storeInterval
+    return step
+  }
+
+  /// The history was proposed.
+  mutating func stored(at uptime: Duration) {
+    storedAt = uptime
+    needsStoring = false
+    wentBack = false
+  }
+
+  /// The proposal was refused, or may be lost.
+  mutating func storingFailed(in term: Term?) { if term == self.term { needsStoring = true } }
+
+  private mutating func derive(
+    from source: Source?, at time: Timestamp, uptime: Duration, leading: Term?, hold: RetentionHold?
+  ) -> Duration? {
+    stored(at: uptime)
+    term = nil
+    history = nil
+    guard let source else { return nil }
+    var derived = source.stored ?? ClockHistory()
+    derived.catchUp(
+      with: tail.term == leading ? earlierTail : tail, origins: source.origins, before: leading ?? Term(.max))
+    let stepBack = Self.step(from: derived.end, to: min(time, derived.end))
+    let hasJumped = lastJump > derived.end.believable
+    // The next leader can tell ordinary downtime from the log, and nothing else.
+    let isUnusual = stepBack != nil || hasJumped || derived.isSetBack
+    if hasJumped { derived.step(to: lastJump, hold: hold) }
+    derived.resume(at: time, hold: hold)
+    history = derived
+    guard let leading else { return nil }
+    term = leading
+    needsStoring = isUnusual
+    wentBack = stepBack != nil
+    return stepBack
+  }
+
+  private static func step(from expected: Timestamp, to time: Timestamp) -> Duration? {
+    let step = Duration.microseconds(time.microseconds) - .microseconds(expected.microseconds)
+    return max(step, .zero - step) > ClockHistory.tolerance ? step : nil
+  }
+}

@@ -1,0 +1,162 @@
+import Basics
+import LogFormat
+import ReplicatedState
+import Testing
+
+@testable import Replication
+
+@Suite struct TimekeeperTests {
+  /// Times are in hours.
+  enum Event: Sendable {
+    case run(Int)
+    /// The clock of the running node is set, so that it has this error.
+    case set(Int)
+    case sleep(Int)
+    case freeze(Int)
+    case restart(down: Int = 0, error: Int)
+    /// The node restarts as a release that keeps no history.
+    case restartEarlierRelease(error: Int)
+    case write
+    case hold(Int)
+  }
+
+  /// A single node, and the true time that it cannot see.
+  private struct Node {
+    var trueHours = 500_000
+    var error = 0
+    var uptime = 0
+    var term = Term(1)
+    var keepsHistory = true
+    var state = DerivedState()
+    var tail = LogTail(term: Term(0), newest: nil, latest: nil)
+    var index = LogIndex(0)
+    var keeper: Timekeeper?
+    var hold: RetentionHold?
+    var writes: [(stamp: Timestamp, trueHours: Int)] = []
+
+    var clock: Timestamp { Timestamp(milliseconds: Int64(trueHours + error) * 3_600_000) }
+    var history: ClockHistory { keeper?.history ?? ClockHistory() }
+    var ages: Ages { Ages(history, now: clock, quorum: QuorumTime(ofOnlyVoter: clock)) }
+
+    init(_ events: [Event]) {
+      append(RecordBatch(clusterVersion: .released))
+      for event in [.restart(error: 0)] + events { apply(event) }
+    }
+
+    mutating func apply(_ event: Event) {
+      switch event {
+      case .run(let hours): for _ in 0..<hours { apply(.freeze(1)) }
+      case .set(let new): error = new
+      case .sleep(let hours): trueHours += hours
+      case .freeze(let hours):
+        trueHours += hours
+        uptime += hours
+      case .restart(let down, let error): start(after: down, error: error, keepsHistory: true)
+      case .restartEarlierRelease(let error): start(after: 0, error: error, keepsHistory: false)
+      case .write:
+        append(.noOperation(timestamp: clock))
+        writes.append((clock, trueHours))
+      case .hold(let hours): hold = RetentionHold(.requested, until: Int64(trueHours + error + hours) * 3600)
+      }
+      let source = Timekeeper.Source(stored: ClockHistory(storedIn: state.queues), origins: state.termOrigins)
+      let (time, uptime) = (clock, Duration.seconds(uptime * 3600))
+      _ = keeper?.review(time: time, uptime: uptime, leading: term, hold: hold) { source }
+      guard keepsHistory, keeper?.needsStoring == true else { return }
+      append(history.entry)
+      keeper?.stored(at: uptime)
+    }
+
+    private mutating func start(after down: Int, error: Int, keepsHistory: Bool) {
+      trueHours += down
+      self.error = error
+      self.keepsHistory = keepsHistory
+      uptime = 0
+      term = Term(term.rawValue + 1)
+      keeper = Timekeeper(tail: tail, time: clock, uptime: .zero)
+      append(.noOperation(timestamp: clock))
+    }
+
+    private mutating func append(_ entry: RecordBatch) {
+      let time = clock
+      index = index.advanced(by: 1)
+      state.apply(entry.stamped(index: index, term: term, baseOffset: Offset(0), appendTime: time))
+      tail = LogTail(term: term, newest: time, latest: state.maximumAppendTime)
+      keeper?.appended(in: term, at: time)
+    }
+  }
+
+  private func hours(_ duration: Duration) -> Int { Int(duration.components.seconds / 3600) }
+
+  private static let cases: [([Event], [Int])] = [
+    ([.write, .run(5), .restart(down: 100, error: 0), .write, .run(2)], [107, 2]),
+    ([.write, .run(5), .restart(error: -720), .write, .run(3), .restart(error: 0), .run(2)], [10, 5]),
+    ([.write, .restart(down: 100, error: -720), .write, .run(3), .restart(error: 0)], [3, 3]),
+    ([.write, .restart(error: -720), .write, .restart(error: -240), .run(1)], [1, 1]),
+    ([.write, .run(5), .restart(error: 720), .write, .run(3), .restart(error: 0), .write, .run(2)], [10, 5, 2]),
+    ([.write, .run(5), .set(720), .write, .run(3), .restart(error: 720), .run(1)], [9, 4]),
+    ([.write, .run(5), .set(-720), .write, .run(3), .set(0), .restart(down: 10, error: 0)], [18, 13]),
+    ([.write, .run(5), .sleep(8), .write, .run(1)], [6, 1]),
+    ([.write, .run(5), .restartEarlierRelease(error: -720), .write, .restart(error: 0), .run(2)], [2, 2]),
+    (
+      [.restartEarlierRelease(error: -720), .write, .restartEarlierRelease(error: 0), .restart(error: 0), .run(2)], [2]
+    ),
+  ]
+
+  @Test(arguments: cases)
+  func `Running time and downtime count, and steps of the clock do not`(events: [Event], expected: [Int]) {
+    let node = Node(events)
+    #expect(node.writes.map { hours(node.ages.age(of: $0.stamp)) } == expected)
+  }
+
+  @Test(arguments: [Event.restart(down: 192, error: 0), .restart(error: 192), .sleep(192), .freeze(192), .set(192)])
+  func `A running age adds up across an interruption, and leaves it out`(interruption: Event) {
+    let node = Node([.write, .run(5), interruption, .run(2)])
+    #expect(hours(node.ages.runningAge(of: node.writes[0].stamp)) == 7)
+  }
+
+  @Test func `A leader that is ahead of the quorum counts only its running time`() {
+    let node = Node([.write, .run(5), .restart(error: 720), .write, .run(2)])
+    let quorum = QuorumTime(ofOnlyVoter: node.clock.advanced(by: .seconds(-720 * 3600)))
+    let ages = Ages(node.history, now: node.clock, quorum: quorum)
+    #expect(node.writes.map { hours(ages.age(of: $0.stamp)) } == [7, 2])
+  }
+
+  @Test(
+    arguments: [
+      [.hold(24), .set(720)], [.hold(24), .set(720), .set(0)], [.hold(24), .restart(error: -720), .restart(error: 0)],
+      [.restart(error: -720), .hold(24), .restart(error: 0)],
+    ] as [[Event]])
+  func `A step of the clock ends no hold`(events: [Event]) throws {
+    var node = Node(events + [.run(23)])
+    let hold = try #require(node.hold)
+    #expect(node.history.adjusting(hold).isInForce(at: node.clock))
+    node.apply(.run(1))
+    #expect(!node.history.adjusting(hold).isInForce(at: node.clock))
+  }
+
+  @Test func `A machine that sleeps every night keeps a bounded history, and its records still age`() throws {
+    let node = Node((0..<120).flatMap { _ in [Event.write, .run(8), .sleep(16)] })
+    #expect(node.history.entry.byteCount < 2048)
+    for (days, write) in zip(1..., node.writes.reversed()) {
+      #expect((days * 6...days * 8).contains(hours(node.ages.age(of: write.stamp))), "after \(days) days")
+    }
+  }
+
+  /// Clocks may do anything but go forward while the node is down, which cannot be told from downtime.
+  @Test(arguments: 1...20 as ClosedRange<UInt64>)
+  func `No age is ever more than the true one`(seed: UInt64) {
+    var random = SplitMix64(seed: seed)
+    func draw(_ choices: Int...) -> Int { choices[Int.random(in: choices.indices, using: &random)] }
+    var node = Node([])
+    for _ in 0..<120 {
+      let error = draw(0, 0, -720, -24, -3, 3, 24, 720)
+      let events: [Event] = [
+        .write, .run(draw(1, 2, 9)), .set(error), .sleep(draw(1, 8, 200)),
+        .restart(down: draw(0, 2, 200), error: min(error, node.error)),
+      ]
+      node.apply(events[draw(0, 1, 2, 3, 4)])
+      let ages = node.ages
+      #expect(node.writes.allSatisfy { hours(ages.age(of: $0.stamp)) <= node.trueHours - $0.trueHours })
+    }
+  }
+}
