@@ -50,6 +50,7 @@ struct SettingsTests {
     case .tokenKeysCAFile: "/nowhere/\(key.rawValue)"
     case .tokenKeysRefresh, .tokenClockSkew: "1m"
     case .eraseWithin: "30d"
+    case .offsetsRetention: "45d"
     case .logLevel: "debug"
     case .logFormat: "json"
     }

@@ -58,7 +58,8 @@ import Yams
     "replicas": 5, "hibernated": true, "image": "logd:2", "imagePullPolicy": "Never",
     "imagePullSecrets": [["name": "registry"]], "imagePullSecrets[].name": "other", "logLevel": "debug",
     "log.maxStoreBytes": 4_194_304, "log.maxIndexBytes": 65_536, "log.maxRecordBytes": 2048, "log.maxBatchBytes": 4096,
-    "log.retentionBytes": 1_073_741_824, "log.retentionAge": "168h", "log.eraseWithin": "90d", "http.values": "Text",
+    "log.retentionBytes": 1_073_741_824, "log.retentionAge": "168h", "log.eraseWithin": "90d",
+    "log.offsetsRetention": "45d", "http.values": "Text",
     "storage.size": "2Gi",
     "storage.storageClassName": "fast", "storage.retention.whenDeleted": "Delete",
     "storage.retention.whenScaled": "Retain", "access.type": "NodePort", "access.annotations": ["a": "b"],
@@ -231,6 +232,7 @@ import Yams
   static let texts: [(path: String, allowed: [String], refused: [String])] = [
     ("imagePullSecrets[].name", ["a", "a.b-c"], ["A", "-a", "a-", "a..b", "a."]),
     ("log.retentionAge", ["0s", "500ms", "1000000d"], ["1", "h", "-1h", "1000001h", "1w", "1h30m"]),
+    ("log.offsetsRetention", ["1s", "45d"], ["0s", "1", "500ms", "1w"]),
     ("log.eraseWithin", ["0s", "90d"], ["1", "500ms", "1w"]),
     ("storage.storageClassName", ["gp3", "a.b"], ["Fast", "a/b", ".a"]),
     ("access.overrides[].loadBalancerIP", ["10.0.0.1", "2001:db8::1"], ["host"]),

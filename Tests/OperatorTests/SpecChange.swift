@@ -35,6 +35,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("log.maxBatchBytes", restarts: true) { $0.log.maxBatchBytes = 2048 },
     SpecChange("log.retentionBytes", restarts: true) { $0.log.retentionBytes = 1 << 30 },
     SpecChange("log.retentionAge", restarts: true) { $0.log.retentionAge = "168h" },
+    SpecChange("log.offsetsRetention", restarts: true) { $0.log.offsetsRetention = "45d" },
     SpecChange("log.eraseWithin", restarts: true) { $0.log.eraseWithin = "30d" },
     SpecChange("httpValues", restarts: true) { $0.httpValues = .text },
   ]

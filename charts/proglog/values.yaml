@@ -32,6 +32,8 @@ log: {}
   # retentionBytes: 10737418240
   # retentionAge: 168h
   # eraseWithin: 30d
+  # How long an unused consumer group keeps its offsets.
+  # offsetsRetention: 7d
 
 http:
   # How the JSON API writes record values: Base64 or Text.

@@ -61,6 +61,7 @@ extension DeletionSettings {
     self.init(
       retention: policy, archiveRetention: .milliseconds(message.archiveRetentionMs),
       undeleteWindow: .milliseconds(message.undeleteWindowMs))
+    if message.offsetsRetentionMs > 0 { offsetsRetention = .milliseconds(message.offsetsRetentionMs) }
   }
 
   fileprivate var message: Proglog_Admin_V1_DeletionSettings {
@@ -69,6 +70,7 @@ extension DeletionSettings {
       $0.retentionAgeMs = Int64((retention.maximumAge ?? .zero) / .milliseconds(1))
       $0.archiveRetentionMs = Int64(archiveRetention / .milliseconds(1))
       $0.undeleteWindowMs = Int64(undeleteWindow / .milliseconds(1))
+      $0.offsetsRetentionMs = Int64(offsetsRetention / .milliseconds(1))
     }
   }
 }

@@ -225,7 +225,7 @@ struct JSONMember: Encodable, Sendable {
 /// Settings that go by whoever leads, and are not the same on all members.
 struct SettingDifferences {
   /// For these, the voters compare their values.
-  private static let deleting: Set = ["retention-bytes", "retention-age", "archive-retention"]
+  private static let deleting: Set = ["retention-bytes", "retention-age", "archive-retention", "offsets-retention"]
 
   let members: [ClusterMember]
   let reports: [NodeReport]

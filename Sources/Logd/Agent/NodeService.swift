@@ -404,6 +404,7 @@ extension NodeConfiguration {
       maximumRecordBytes: maximumRecordBytes, maximumProducerBatchBytes: maximumBatchBytes, raft: raft,
       initialClusterVersion: ClusterVersion(rawValue: UInt32(initialClusterVersion)))
     replica.supportedVersion = .enabled
+    replica.offsetsRetention = offsetsRetention
     replica.allowsDirectWrites = !usesPageCacheOnly
     return replica
   }

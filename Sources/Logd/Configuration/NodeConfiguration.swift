@@ -6,6 +6,7 @@ package import HTTPAPI
 import LogFormat
 package import Logging
 import Raft
+import ReplicaInterface
 import ReplicatedState
 import Replication
 package import Telemetry
@@ -81,6 +82,7 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var retentionAge = Duration.zero
   /// How often to check for expired segments. A segment more or less of a busy log; of an idle one, no work worth naming.
   package var retentionInterval = Duration.seconds(10)
+  package var offsetsRetention: Duration = DeletionSettings.defaultOffsetsRetention
   /// How long calls in flight may take to end once a stop was asked for. A third of the grace that Kubernetes gives a pod.
   package var shutdownTimeout = Duration.seconds(10)
   package var logLevel = Logger.Level.info

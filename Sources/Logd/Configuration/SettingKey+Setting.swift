@@ -131,6 +131,10 @@ extension SettingKey {
         "How long topics without an age of their own keep records, except compacted ones; 0s keeps everything.")
     case .retentionInterval:
       Setting(.duration, \.retentionInterval, "How often to check for expired segments.")
+    case .offsetsRetention:
+      Setting(
+        .duration(atLeast: .seconds(1)), \.offsetsRetention,
+        "How long an unused group keeps its offsets, as Kafka's offsets.retention.minutes. Downtime does not count.")
     case .shutdownTimeout:
       Setting(.duration, \.shutdownTimeout, "How long in-flight calls may take to finish on shutdown.")
     case .logLevel: Setting(.level, \.logLevel, "trace, debug, info, notice, warning, error or critical.")

@@ -77,6 +77,7 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case httpAllowedOrigins = "http-allowed-origins"
   case reader
   case registryPort = "registry-port"
+  case offsetsRetention = "offsets-retention"
 
   package static let environmentPrefix = "LOGD_"
 

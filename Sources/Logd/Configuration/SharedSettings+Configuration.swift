@@ -30,6 +30,7 @@ extension SharedSettings {
     if configuration.files.archiveURL != nil {
       values[SettingKey.archiveRetention.rawValue] = text(configuration.files.archiveRetention)
     }
+    values[SettingKey.offsetsRetention.rawValue] = text(configuration.offsetsRetention)
     values[SettingKey.localBytes.rawValue] = "\(configuration.files.localBytes)"
     // No setting: it tells the operator that this release knows narrow actions, valid certificates and separate limits.
     values["acl-version"] = "2"

@@ -150,6 +150,9 @@ extension ProgLogSpec.LogSettings {
     eraseWithin = try reader.string(
       "eraseWithin", longest: 16, allowed: "a number up to 1000000 followed by s, m, h or d, such as 30d"
     ) { Syntax.isLogdDuration($0) && !$0.hasSuffix("ms") }
+    offsetsRetention = try reader.string(
+      "offsetsRetention", longest: 16, allowed: "a number from 1 to 1000000 followed by s, m, h or d, such as 45d"
+    ) { Syntax.isLogdDuration($0) && !$0.hasSuffix("ms") && !$0.hasPrefix("0") }
     let storeBytes = maxStoreBytes ?? Self.defaultStoreBytes
     if let record = maxRecordBytes, record + Self.recordOverheadBytes > storeBytes {
       throw reader.invalid(

@@ -116,6 +116,8 @@ struct ProgLogSpec: Sendable, Hashable {
     var retentionAge: String?
     /// As logd reads it: how soon removed records must leave the volumes and the archive.
     var eraseWithin: String?
+    /// The time for which an unused group keeps its offsets, as logd reads it.
+    var offsetsRetention: String?
   }
 
   struct Storage: Sendable, Hashable {

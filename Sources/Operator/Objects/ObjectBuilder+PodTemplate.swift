@@ -183,6 +183,7 @@ extension ObjectBuilder {
     variables.append(Self.variable("PROGLOG_LIMITS_FILE", "\(Names.configurationDirectory)/\(Names.limitsFile)"))
     variables += kafkaVariables + archiveVariables + registryVariables
     if let deadline = spec.log.eraseWithin { variables.append(Self.variable("PROGLOG_ERASE_WITHIN", deadline)) }
+    if let time = spec.log.offsetsRetention { variables.append(Self.variable("PROGLOG_OFFSETS_RETENTION", time)) }
     if ioThreads > 0 { variables.append(Self.variable("PROGLOG_IO_THREADS", "\(ioThreads)")) }
     return .array(variables + spec.additions.environment)
   }

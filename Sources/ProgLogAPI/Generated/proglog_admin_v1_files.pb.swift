@@ -152,7 +152,7 @@ package nonisolated struct Proglog_Admin_V1_GetFilesResponse: @unchecked Sendabl
     set {_uniqueStorage()._damagedSegments = newValue}
   }
 
-  /// Its wall clock, in microseconds since 1970. Unlike `time`, it includes a recent leap. 0 from nodes that do not know the field.
+  /// Its wall clock, in microseconds since 1970. Up to 0.4.0, `time` leaves out a recent leap. 0 from nodes that do not know the field.
   package var clock: Int64 {
     get {_storage._clock}
     set {_uniqueStorage()._clock = newValue}
@@ -197,6 +197,9 @@ package nonisolated struct Proglog_Admin_V1_DeletionSettings: Sendable {
   package var archiveRetentionMs: Int64 = 0
 
   package var undeleteWindowMs: Int64 = 0
+
+  /// 0 from a release that always keeps unused groups for 7 days.
+  package var offsetsRetentionMs: Int64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -664,7 +667,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
 
 nonisolated extension Proglog_Admin_V1_DeletionSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeletionSettings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}retention_bytes\0\u{3}retention_age_ms\0\u{3}archive_retention_ms\0\u{3}undelete_window_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}retention_bytes\0\u{3}retention_age_ms\0\u{3}archive_retention_ms\0\u{3}undelete_window_ms\0\u{3}offsets_retention_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -676,6 +679,7 @@ nonisolated extension Proglog_Admin_V1_DeletionSettings: SwiftProtobuf.Message, 
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.retentionAgeMs) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.archiveRetentionMs) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.undeleteWindowMs) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.offsetsRetentionMs) }()
       default: break
       }
     }
@@ -694,6 +698,9 @@ nonisolated extension Proglog_Admin_V1_DeletionSettings: SwiftProtobuf.Message, 
     if self.undeleteWindowMs != 0 {
       try visitor.visitSingularInt64Field(value: self.undeleteWindowMs, fieldNumber: 4)
     }
+    if self.offsetsRetentionMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.offsetsRetentionMs, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -702,6 +709,7 @@ nonisolated extension Proglog_Admin_V1_DeletionSettings: SwiftProtobuf.Message, 
     if lhs.retentionAgeMs != rhs.retentionAgeMs {return false}
     if lhs.archiveRetentionMs != rhs.archiveRetentionMs {return false}
     if lhs.undeleteWindowMs != rhs.undeleteWindowMs {return false}
+    if lhs.offsetsRetentionMs != rhs.offsetsRetentionMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -219,6 +219,14 @@ spec:
                       minLength: 2
                       maxLength: 16
                       pattern: '^(1000000|[0-9]{1,6})(ms|s|m|h|d)$'
+                    offsetsRetention:
+                      description: >-
+                        How long an unused consumer group keeps its offsets, as Kafka's offsets.retention.minutes: a number
+                        with s, m, h or d. Time in which the log is down or hibernated does not count. If omitted, 7d.
+                      type: string
+                      minLength: 2
+                      maxLength: 16
+                      pattern: '^(1000000|[1-9][0-9]{0,5})(s|m|h|d)$'
                     eraseWithin:
                       description: >-
                         How soon deleted, expired and superseded records must leave all volumes and the archive: a number

@@ -81,11 +81,13 @@ extension KafkaHandlers {
   /// - Parameter id: nil: what all brokers have in common.
   private func configs(ofBroker id: Int32?, _ call: KafkaCall) -> [TopicConfigs.Entry] {
     let cluster = cluster(for: call)
+    let offsetsRetention = broker.cluster.nodeStatus.retention.offsetsRetention
     let common = [
       ("auto.create.topics.enable", "\(broker.topicAdmin.autoCreator != nil)"),
       ("default.replication.factor", "\(cluster.replicas.count)"), ("delete.topic.enable", "true"),
       ("message.max.bytes", broker.largestBatch), (TopicConfig.Name.minimumInSync, "\(broker.quorum)"),
       ("num.partitions", "\(broker.topicAdmin.autoCreator?.settings.partitions ?? 1)"),
+      ("offsets.retention.minutes", "\(offsetsRetention.components.seconds / 60)"),
       ("transaction.max.timeout.ms", "\(TransactionPlanner.timeouts.upperBound)"),
     ]
     var entries = common.map { TopicConfigs.Entry(name: $0, value: $1) } + TopicConfigs.all(of: retention)
