@@ -23,23 +23,22 @@ private final class Leader {
   /// The wall clock is ahead of the monotonic one by so many milliseconds.
   var clockError: Int64 = 0
   var knowsTime = true
-  var leastAge: Duration?
+  var history: ClockHistory?
   private var milliseconds: Int64 = 0
 
   init(_ settings: [GroupSetting: String] = [:]) {
     let written = Dictionary(uniqueKeysWithValues: settings.map { ($0.key.rawValue, $0.value) })
     core = SharePartition(
       table, settings: GroupSettings(written),
-      clock: QueueClock(now: .uptimeNanoseconds(0), time: Timestamp(milliseconds: 0)))
+      clock: QueueClock(now: .uptimeNanoseconds(0), time: nil, appendTime: Timestamp(milliseconds: 0), ages: nil))
   }
 
   var now: NIODeadline { .uptimeNanoseconds(0) + .milliseconds(milliseconds) }
   var time: Timestamp { Timestamp(milliseconds: milliseconds + clockError) }
 
   var clock: QueueClock {
-    var clock = QueueClock(now: now, time: knowsTime ? time : nil)
-    if let leastAge { clock.leastAge = { _ in leastAge } }
-    return clock
+    let ages = history.map { Ages($0, now: time, quorum: QuorumTime(ofOnlyVoter: time)) }
+    return QueueClock(now: now, time: knowsTime ? time : nil, appendTime: time, ages: knowsTime ? ages : nil)
   }
 
   func write(_ transitions: [SharePartition.Transition]) {
@@ -91,7 +90,9 @@ private final class Leader {
   func failOver(clockSkew: Int64 = 0) {
     let writesLocks = core.writesLocks
     defer { core.writesLocks = writesLocks }
+    history?.run(until: time)
     clockError += clockSkew
+    history?.resume(at: time, hold: nil)
     core = SharePartition(table, settings: core.settings, clock: clock)
   }
 }
@@ -371,6 +372,8 @@ struct SharePartitionTests {
   @Test(arguments: [0, -720 * hour], [false, true])
   func anElectionRestartsNoWaitThoughTheClockWasSetBackOrIsKnownLate(skew: Int64, knowsTime: Bool) {
     let leader = Leader([.lockDuration: "\(2 * hour)"])
+    leader.history = ClockHistory()
+    leader.wait(1000 * hour)
     leader.core.writesLocks = true
     leader.receive()
     leader.acknowledge(0..<1, .release(delayMilliseconds: UInt32(2 * hour)))
@@ -378,11 +381,24 @@ struct SharePartitionTests {
     leader.knowsTime = knowsTime
     leader.failOver(clockSkew: skew)
     leader.knowsTime = true
-    leader.leastAge = .milliseconds(hour)
     for (time, expected) in [(0, ""), (hour - 1, ""), (1, "0..<1#2"), (10_000, "1..<10#1")] {
       leader.wait(time)
       #expect(leader.receive(by: 2) == expected)
     }
+  }
+
+  @Test(arguments: [(8 * hour + 1, true, "0..<1#1"), (8 * hour, true, ""), (8 * hour + 1, false, "")])
+  func aWaitForARecordsOwnTimeFromBeforeTheHistoryIsCheckedAgain(length: Int64, isOld: Bool, expected: String) {
+    let leader = Leader([.timeHeader: "at"])
+    leader.layout.runs = [offsets(0..<1)]
+    leader.wait(hour)
+    let wait = QueueStep(offsets(0..<1), .unfinished(.init(backoffMilliseconds: UInt32(length))))
+    leader.table.apply(wait, at: leader.time)
+    leader.wait(1000)
+    leader.history = ClockHistory()
+    if isOld { leader.history?.resume(at: leader.time, hold: nil) }
+    leader.failOver()
+    #expect(leader.receive() == expected)
   }
 
   @Test func aRefusedWriteChangesNothing() {

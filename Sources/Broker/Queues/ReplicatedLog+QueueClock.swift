@@ -4,6 +4,6 @@ import ReplicaInterface
 
 extension ReplicatedLog {
   var queueClock: QueueClock {
-    QueueClock(now: environment.now, time: quorumTime?.timestamp)
+    QueueClock(now: environment.now, time: quorumTime?.timestamp, appendTime: environment.time, ages: ages)
   }
 }

@@ -6,7 +6,7 @@ import ReplicatedState
 /// The records of a partition that wait for a retry, or for their own time.
 struct Backoffs: Sendable {
   struct Backoff: Comparable {
-    /// Its state has the start and the length of the wait by the wall clock, unless that was not known.
+    /// Its state has the start and the length of the wait by the wall clock.
     var range: UnfinishedRange
     var deadline: NIODeadline
     /// By this time, this leader alone has waited for the whole length.
@@ -50,7 +50,7 @@ struct Backoffs: Sendable {
   /// Computes the deadlines anew after a step of the wall clock.
   mutating func reschedule(at now: NIODeadline, rest: (UnfinishedRange.State) -> TimeAmount) {
     var all = heap.unordered
-    for index in all.indices where all[index].range.state.backoffMilliseconds > 0 {
+    for index in all.indices {
       all[index].deadline = min(all[index].latestDeadline, now + rest(all[index].range.state))
     }
     heap = Heap(all)

@@ -1,6 +1,6 @@
 package import LogFormat
 package import NIOCore
-import ReplicatedState
+package import ReplicatedState
 
 /// A reading of the clocks by which jobs wait.
 ///
@@ -8,34 +8,54 @@ import ReplicatedState
 /// a job waiting for weeks, so a wait ends as soon as one of them says so.
 package struct QueueClock: Sendable {
   /// Smaller differences are skew between the members' clocks, which must not shorten a wait.
-  static let leastStep = TimeAmount.minutes(1)
+  private static let leastStep = ClockHistory.tolerance
 
-  package var now: NIODeadline
+  package let now: NIODeadline
   /// The time that a quorum's wall clocks have reached, or nil while that is not known.
-  package var time: Timestamp?
-  /// Returns how old an entry with this append time is at least, even if its leader's clock was wrong.
-  package var leastAge: (@Sendable (Timestamp) -> Duration)?
+  package let time: Timestamp?
+  /// The time that entries get. It is later than ``time`` if the leader's clock is ahead of a quorum's.
+  let appendTime: Timestamp
+  let ages: Ages?
 
-  package init(now: NIODeadline, time: Timestamp?) {
+  package init(now: NIODeadline, time: Timestamp?, appendTime: Timestamp, ages: Ages?) {
     self.now = now
     self.time = time
+    self.appendTime = appendTime
+    self.ages = ages
   }
 
-  func time(at moment: NIODeadline) -> Timestamp? { time?.advanced(by: Duration(moment - now)) }
+  /// Whether an entry with this append time was written before the cluster kept a history of its clocks.
+  private func predatesHistory(_ time: Timestamp) -> Bool {
+    ages.map { $0.runningAge(of: time) == $0.runningAge(of: .distantPast) } ?? false
+  }
 
   /// Whether the wall clock was set, the machine has slept, or more is known than at an earlier reading.
   package func hasStepped(since earlier: QueueClock) -> Bool {
     guard let time else { return false }
-    guard let expected = earlier.time(at: now), leastAge == nil || earlier.leastAge != nil else { return true }
-    return max(time, expected) > min(time, expected).advanced(by: Duration(Self.leastStep))
+    guard let before = earlier.time, ages == nil || earlier.ages != nil else { return true }
+    let expected = before.advanced(by: Duration(now - earlier.now))
+    return max(time, expected) > min(time, expected).advanced(by: Self.leastStep)
+  }
+
+  /// Returns the rest of a backoff, or zero if the record's own time has to be read again.
+  ///
+  /// For an hour after a sleep, release 0.4.0 stored waits for such times that were too long by the sleep. Only their
+  /// lengths tell them from postponements, which are nearly always whole seconds and less than the longest backoff.
+  func rest(ofBackoff state: UnfinishedRange.State, _ settings: GroupSettings) -> TimeAmount {
+    let length = Int64(state.backoffMilliseconds)
+    let isForOwnTime =
+      settings.timeHeader != nil && state.deliveries == 0
+      && (!length.isMultiple(of: 1000) || length == GroupSetting.longestBackoffMilliseconds)
+    let mayBeTooLong = isForOwnTime && .milliseconds(length) > Self.leastStep && predatesHistory(state.backoffStart)
+    return mayBeTooLong ? .zero : rest(of: state)
   }
 
   /// Returns the rest of a backoff or a lock. No part of it counts as over while the time is not known.
   func rest(of state: UnfinishedRange.State) -> TimeAmount {
     let byTime = TimeAmount.microseconds(state.backoffMicroseconds(leftAt: time ?? .distantPast))
-    guard byTime > .zero, let time, let age = leastAge?(state.backoffStart) else { return byTime }
+    guard byTime > .zero, let time, let age = ages?.age(of: state.backoffStart) else { return byTime }
     let reached = state.backoffStart.advanced(by: age)
-    let wasSetBack = reached > time.advanced(by: Duration(Self.leastStep))
+    let wasSetBack = reached > time.advanced(by: Self.leastStep)
     return wasSetBack ? .microseconds(state.backoffMicroseconds(leftAt: reached)) : byTime
   }
 }

@@ -1,7 +1,7 @@
 package import LogFormat
 package import NIOCore
 
-/// Remembers when a leader saw a partition's ends. That proves how old records are at least, whatever their append times.
+/// Remembers when a leader saw a partition's ends. That proves a least age of records, whatever their append times.
 package struct SeenEnds: Sendable {
   /// Ends that are seen within this fraction of the delay are joined, which bounds their number.
   private static let endsPerDelay: Int64 = 100

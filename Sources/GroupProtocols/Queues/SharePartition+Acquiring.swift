@@ -12,6 +12,8 @@ extension SharePartition {
   private static let maximumBlockedWhenScarce = 10_000
   /// The keys of so many records are examined in one step, which takes well under a millisecond.
   private static let examinedAtOnce = 512
+  /// A record that is due by the leader's clock but not by a quorum's is checked this often. Each check is a write.
+  private static let disputedTimeMilliseconds: Int64 = 60_000
 
   /// The bounds on records that were never delivered. Retries have none, because they must be able to free space.
   package struct Intake: Sendable {
@@ -163,8 +165,10 @@ extension SharePartition {
     var state = range.state
     switch due {
     case .at(let time):
+      // The backoff counts from its entry's time, which may be ahead of `now`.
+      let fromEntry = max(time.milliseconds - clock.appendTime.milliseconds + 1, Self.disputedTimeMilliseconds)
       state.backoffMilliseconds = UInt32(
-        min(time.milliseconds - now.milliseconds + 1, GroupSetting.longestBackoffMilliseconds))
+        min(time.milliseconds - now.milliseconds + 1, fromEntry, GroupSetting.longestBackoffMilliseconds))
     case .malformed: state.retirement = .rejected
     }
     return transition(range.offsets, to: .unfinished(state), from: .waiting(range.state))

@@ -15,7 +15,7 @@ extension SharePartition {
     if tag != nil { state.backoffMilliseconds = settings.lockMilliseconds }
     let whole = max(settings.lockDuration, .milliseconds(Int64(state.backoffMilliseconds)))
     let deadline = clock.now + min(whole, clock.rest(of: state) + Self.inheritedLockGrace)
-    if clock.leastAge == nil { undatedLocks.append((UnfinishedRange(range.offsets, state), deadline)) }
+    if clock.ages == nil { undatedLocks.append((UnfinishedRange(range.offsets, state), deadline)) }
     locks.insert(
       .init(
         worker: worker, offsets: range.offsets, deliveries: range.state.deliveries, deadline: deadline,

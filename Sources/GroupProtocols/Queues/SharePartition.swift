@@ -23,7 +23,7 @@ package struct SharePartition: Sendable {
     package let step: QueueStep
     let origin: Origin
 
-    /// Whether it renews a lock that the table may lack. Unlike other renewals, it would undo a verdict that overtook it.
+    /// Whether it renews a lock that the table may lack. Unlike other renewals, it could undo a later verdict.
     package var restatesLock: Bool {
       if case (.renewal, .unfinished) = (origin, step.outcome) { true } else { false }
     }
@@ -91,13 +91,13 @@ package struct SharePartition: Sendable {
 
   // MARK: Time and retention
 
-  /// Call it before ``expire(at:start:)``. A step of the wall clock moves backoffs. It ends no lock, because a worker may
-  /// have slept with the server.
+  /// Call it before ``expire(at:start:)``. A step of the wall clock moves backoffs. It ends no lock, because a worker
+  /// may have slept with the server.
   package mutating func setClock(_ reading: QueueClock) {
     clock = reading
     guard reading.hasStepped(since: scheduledBy) else { return }
     scheduledBy = reading
-    backoffs.reschedule(at: reading.now, rest: reading.rest)
+    backoffs.reschedule(at: reading.now) { [settings] in reading.rest(ofBackoff: $0, settings) }
     dateInheritedLocks()
   }
 
@@ -143,7 +143,7 @@ package struct SharePartition: Sendable {
       case (_, .unfinished(var state)):
         stopWaiting(forKeysOf: offsets)
         let backoff = TimeAmount.milliseconds(Int64(state.backoffMilliseconds))
-        if let time = clock.time(at: now) { state.backoffStart = time } else { state.backoffMilliseconds = 0 }
+        state.backoffStart = clock.appendTime.advanced(by: Duration(now - clock.now))
         enqueue(UnfinishedRange(offsets, state), until: backoff > .zero ? now + backoff : nil)
       }
     }
@@ -199,7 +199,7 @@ package struct SharePartition: Sendable {
 
   /// Enqueues records with the state that the table had for them, and the rest of their backoff.
   mutating func restore(_ range: UnfinishedRange) {
-    let rest = clock.rest(of: range.state)
+    let rest = clock.rest(ofBackoff: range.state, settings)
     let latest = loadedAt + .milliseconds(Int64(range.state.backoffMilliseconds))
     enqueue(range, until: rest > .zero ? min(clock.now + rest, latest) : nil, atLatest: latest)
   }

@@ -53,7 +53,7 @@ extension Replica {
       views.proposed.state.map { Timekeeper.Source(stored: ClockHistory(storedIn: $0.queues), origins: $0.termOrigins) }
     }
     clock.accept(time)
-    if state.clocks.keeper.needsStoring { storeClockHistory() }
+    if state.clocks.keeper.needsStoring || queuesLackHistory { storeClockHistory() }
     if let step {
       let size = step + (state.clocks.recentStep?.size ?? .zero)
       // A step is explained if it goes to the other voters' time, or undoes the last one.
@@ -63,6 +63,13 @@ extension Replica {
       state.clocks.recentStep = nil
     }
     reportClock(machine: machine, corrected: time)
+  }
+
+  /// Queues tell by the history's first running time which of their waits an earlier release has written.
+  private var queuesLackHistory: Bool {
+    guard state.clocks.keeper.term != nil, let queues = state.views.proposed.state?.queues else { return false }
+    return !queues.groups.isEmpty && state.clocks.keeper.history?.hasRun == true
+      && ClockHistory(storedIn: queues)?.hasRun != true
   }
 
   private func storeClockHistory() {

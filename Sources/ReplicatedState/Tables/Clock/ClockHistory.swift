@@ -43,6 +43,9 @@ package struct ClockHistory: Hashable, Sendable {
   /// Whether the clock has gone back, so that downtime does not count.
   package var isSetBack: Bool { deficit > 0 }
 
+  /// Whether the cluster is known to have run for any time.
+  package var hasRun: Bool { spans.contains { $0.running > 0 } }
+
   private var last: Int64 { spans[spans.count - 1].last }
 
   // MARK: Events
