@@ -23,8 +23,14 @@ final class ActiveQueue {
   var requestCount = 0
   var problemThrottle = LogThrottle(interval: .minutes(5))
   var heldSpaceThrottle = LogThrottle(interval: .hours(1))
+  var reviewer: LetterReviewer
+  /// The number of administrative changes that are not committed yet.
+  var changesInFlight = 0
 
-  init(name: String) { self.name = name }
+  init(name: String) {
+    self.name = name
+    reviewer = LetterReviewer(queue: name)
+  }
 
   /// A simulation must not see the order of a dictionary.
   var sortedPartitions: [QueuePartition] { partitions.values.sorted { $0.number < $1.number } }
@@ -103,7 +109,10 @@ final class QueueCoordinator {
     guard !hasEnded else { return nil }
     let (stored, queue) = (stored(name), queues[ExactText(name)] ?? ActiveQueue(name: name))
     let old = queue.settings
-    if let written = stored?.settings, written != old.stored { queue.settings = GroupSettings(written) }
+    if let written = stored?.settings.filter({ !QueueNotes.isNote($0.key) }), written != old.stored {
+      queue.settings = GroupSettings(written)
+    }
+    if !restarted.isEmpty { queue.reviewer = LetterReviewer(queue: name) }
     queue.user = stored?.user.isEmpty == false ? stored?.user : nil
     let keepsState =
       (old.hasKeyOrder, old.readsCommitted) == (queue.settings.hasKeyOrder, queue.settings.readsCommitted)
@@ -221,6 +230,12 @@ final class QueueCoordinator {
 
   private func sweep(_ queue: ActiveQueue) {
     expireMembers(of: queue)
+    if let failure = queue.reviewer.failure, queue.problemThrottle.admit(at: log.environment.now) != nil {
+      logger.warning(
+        "finished jobs are kept until the queue's dead letters can be reviewed",
+        metadata: ["queue": "\(queue.name)", "why": "\(failure)"])
+    }
+    queue.reviewer.review(self)
     for (number, progress) in stored(queue.name)?.partitions.sorted(by: { $0.key < $1.key }) ?? [] {
       guard let extent = log.extent(of: number, .readUncommitted) else { continue }
       let hasWork = !progress.unfinished.isEmpty || progress.next < extent.start && !progress.isCopied

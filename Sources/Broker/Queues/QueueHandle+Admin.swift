@@ -43,8 +43,8 @@ extension QueueHandle {
     findStarts(in: topics, first) { found in
       let operation = "create queue \(name) on \(topics.joined(separator: ", "))"
       let isNamed = edits.keys.contains(GroupSetting.deadLetterTopic.rawValue)
-      submit(auditing: operation, addingTopicsBy: .administration(namesDeadLetterTopic: isNamed), completion) {
-        () throws(BrokerError) in
+      let cause = TopicAddition.Cause.administration(namesDeadLetterTopic: isNamed)
+      submit(auditing: operation, addingTopicsBy: cause, naming: topics, completion) { () throws(BrokerError) in
         // Another request may have changed the settings during the search.
         try declaration(for: caller.team(ofQueueOwner: first[.owner])) + [
           .configure(user: user, settings: wanted().stored), .start(missing(found.get()), isCopied: false),
@@ -145,7 +145,7 @@ extension QueueHandle {
   /// - Parameter operation: for the administration log; nil: the change leaves no line there.
   func submit(
     auditing operation: String?, addingTopicsBy cause: TopicAddition.Cause = .subscription,
-    _ completion: @escaping Completion,
+    naming named: [String] = [], _ completion: @escaping Completion,
     _ decide: () throws(BrokerError) -> [QueueChange.Operation]
   ) {
     func finish(_ error: BrokerError?) {
@@ -175,7 +175,11 @@ extension QueueHandle {
       for case .declare(let user) in operations where !user.isEmpty { charged = user }
       try coordinator.quota.admit(bytes: bytes, for: name, queue, of: charged, by: caller)
     } catch { return finish(error) }
-    log.submit(.table(QueueAdminCommand(changes: operations.map { QueueChange(name, $0) }))) { result in
+    let changes = addingNotes(to: operations, named: named, user: user).map { QueueChange(name, $0) }
+    let active = coordinator.queue(name)
+    active?.changesInFlight += 1
+    log.submit(.table(QueueAdminCommand(changes: changes))) { result in
+      active?.changesInFlight -= 1
       guard case .failure(let failure) = result else { return finish(nil) }
       coordinator.endIfLogWasCut(after: failure)
       finish(BrokerError(failure))

@@ -100,7 +100,7 @@ extension Catalog {
     guard let topic = lookUp(name) else {
       throw refusal("does not exist: undelete it, or create it with \(setting)=true")
     }
-    guard topic.settings.written[setting] == "true" else {
+    guard topic.settings.takesDeadLetters else {
       throw refusal("does not take dead letters: set \(setting)=true on it")
     }
     return topic

@@ -70,7 +70,9 @@ struct Redrive: Sendable {
           "queue \(queue.name) was not made by a redrive, which needs the name for its progress")
       }
       try queue.gate.permit(.readTopic, on: topic, to: caller)
-      guard !queue.exists || queue.isNew(topic: topic) else { return done(.success(())) }
+      guard !queue.exists || queue.isNew(topic: topic) || queue.canAuthorize(in: topic) else {
+        return done(.success(()))
+      }
       let edits = Dictionary(uniqueKeysWithValues: settings.map { ($0.key.rawValue, $0.value) })
       queue.create(topics: [topic], edits: edits) { done($0.map { .failure($0) } ?? .success(())) }
     }

@@ -9,13 +9,6 @@ struct RedriveSender {
   private typealias Item = (delivery: ReceivedRecords.Item, letter: DeadLetter)
   private typealias Done = (Result<Void, BrokerError>) -> Void
 
-  /// The topic of some letters' jobs.
-  private struct Source: Sendable {
-    var topic: CatalogTopic
-    /// Whether retention removes a job as soon as it is a dead letter, and no other queue would get its copy.
-    var belongsToQueue: Bool
-  }
-
   /// A read is small, because the next job may be far away.
   private static let readBytes = 64 << 10
 
@@ -65,40 +58,40 @@ struct RedriveSender {
     try await write(actions[.append, default: []][...]) { queue, verdicts, letters, done in
       var records = letters.compactMap(\.copy)
       for index in records.indices { records[index].timestamp = queue.log.environment.time }
-      let target = PartitionName(topic: place.topic, index: place.index % source.topic.partitions.count)
+      let target = PartitionName(topic: place.topic, index: place.index % source.partitions.count)
       queue.acknowledge(verdicts, appending: [.init(target, records: records)]) { done($0.map { _ in }) }
     }
     try await refuse(
       actions[.refuseMissing, default: []],
-      "topic \(place.topic) does not have its job any more: append it for all readers (--append-missing)")
+      "topic \(place.topic) does not have its job any more: append a copy, which every queue and consumer of the topic "
+        + "gets as a new record (--append-missing)")
   }
 
-  private func source(named name: String) async throws -> Source? {
+  private func source(named name: String) async throws -> CatalogTopic? {
     try await redrive.queues.perform(on: redrive.name, for: redrive.caller) { queue, done in
       guard let topic = queue.topics.first(where: { $0.name.rawValue == name }) else { return done(.success(nil)) }
       try queue.gate.permit(.readTopic, on: name, to: queue.caller)
-      let belongsToQueue =
-        topic.settings.followsQueues
-        && queue.log.proposed(QueueTable.self)?.groups.count { $0.value.partitions[topic.partitions[0]] != nil } == 1
-      done(.success(Source(topic: topic, belongsToQueue: belongsToQueue)))
+      done(.success(topic))
     }
   }
 
-  private func sort(_ items: [Item], of index: Int, in source: Source) async throws -> [RedriveMode.Action: [Item]] {
-    let mode = redrive.request.mode == .requeue && source.belongsToQueue ? .appendMissing : redrive.request.mode
+  private func sort(
+    _ items: [Item], of index: Int, in source: CatalogTopic
+  ) async throws -> [RedriveMode.Action: [Item]] {
+    let mode = redrive.request.mode
     var actions: [RedriveMode.Action: [Item]] = [:]
     var window: QueueWindow?
     for item in items.sorted(by: { $0.letter.offset ?? Offset(0) < $1.letter.offset ?? Offset(0) }) {
       var original: TopicRecord?
-      if mode != .append, let offset = item.letter.offset, index < source.topic.partitions.count {
+      if mode != .append, let offset = item.letter.offset, index < source.partitions.count {
         if window?.layout.offsets.contains(offset) != true {
-          window = try await read(source.topic.partitions[index], from: offset)
+          window = try await read(source.partitions[index], from: offset)
         }
         original = window?.items(in: Range(only: offset)).first?.record
       }
       let action = mode.action(
         isInTopic: original.map(item.letter.isAbout) == true, hasCopy: item.letter.copy != nil,
-        isCompacted: source.topic.settings.needsKeys)
+        isCompacted: source.settings.needsKeys)
       actions[action, default: []].append(item)
       if .now >= deadline { break }
     }
@@ -109,14 +102,7 @@ struct RedriveSender {
   private func read(_ number: PartitionNumber, from offset: Offset) async throws -> QueueWindow? {
     let loop = redrive.queues.log.environment.eventLoop
     return try await loop.flatSubmit { [redrive] () -> EventLoopFuture<QueueWindow?> in
-      let partition = redrive.queues.catalog.partition(number, .readUncommitted)
-      guard partition.extent?.contains(offset) == true else { return loop.makeSucceededFuture(nil) }
-      let decompressions = redrive.queues.gate.decompressions
-      return partition.read(from: offset, maximumBytes: Self.readBytes).flatMap { stored in
-        decompressions.run(for: redrive.caller.user, holding: stored.reduce(0) { $0 + $1.byteCount }) {
-          try QueueWindow(opening: stored, from: offset, timeHeader: nil, with: decompressions)
-        }
-      }
+      redrive.queues.catalog.window(of: number, from: offset, maximumBytes: Self.readBytes, for: redrive.caller.user)
     }.flatMapErrorThrowing { throw BrokerError(reading: offset, $0) }.get()
   }
 
@@ -156,6 +142,12 @@ struct RedriveSender {
     _ letters: [ReceivedRecords.Item], as count: WritableKeyPath<RedriveResult, Int>
   ) async throws {
     guard !letters.isEmpty else { return }
+    // Another queue's letter is judged by that queue's redrive.
+    if count != \.foreign {
+      try await redrive.withProgress { (queue, done: @escaping Done) in
+        queue.noteSkipped(letters.map(\.receipt)) { done($0.map { .failure($0) } ?? .success(())) }
+      }
+    }
     let verdicts = letters.map { ReceiptVerdict($0.receipt, .accept) }
     let ended: [Int] = try await redrive.withProgress { $0.acknowledge(verdicts, completion: $1) }
     result[keyPath: count] += letters.count - ended.count

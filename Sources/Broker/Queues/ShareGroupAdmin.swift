@@ -116,7 +116,7 @@ extension Queues {
     package var rows: Int { table.groups.count }
     /// The names, sorted, without a check of access.
     package var names: [String] {
-      table.names.filter { table.groups[$0]?.settings.isEmpty == false }.sorted().map(\.text)
+      table.names.filter { table.groups[$0]?.settings.keys.allSatisfy(QueueNotes.isNote) == false }.sorted().map(\.text)
     }
   }
 

@@ -16,9 +16,7 @@ package struct DeadLetter: Sendable {
 
   /// Returns nil if the record is another queue's letter, or no letter at all.
   package init?(_ record: TopicRecord, queue: String) {
-    func header(_ name: String) -> String {
-      record.headers.last { $0.name == Self.headerPrefix + name }?.value.map { String(buffer: $0) } ?? ""
-    }
+    func header(_ name: String) -> String { Self.header(name, of: record) ?? "" }
     guard header("group").utf8.elementsEqual(queue.utf8), !header("topic").isEmpty,
       let index = UInt32(header("partition"))
     else { return nil }
@@ -29,6 +27,15 @@ package struct DeadLetter: Sendable {
     offset = UInt64(header("offset")).map { Offset($0) }
     copy = job.key != nil || job.value != nil || !job.headers.isEmpty ? job : nil
     time = record.timestamp
+  }
+
+  /// Returns the queue whose letter the record is, if it is one.
+  package static func queue(of record: TopicRecord) -> String? {
+    header("group", of: record).flatMap { DeadLetter(record, queue: $0) == nil ? nil : $0 }
+  }
+
+  private static func header(_ name: String, of record: TopicRecord) -> String? {
+    record.headers.last { $0.name == headerPrefix + name }?.value.map { String(buffer: $0) }
   }
 
   /// Whether the record at the letter's offset is its job. A new topic of the same name has other records there.

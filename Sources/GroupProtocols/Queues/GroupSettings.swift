@@ -1,4 +1,5 @@
 package import NIOCore
+import ReplicatedState
 
 /// The settings of a group as they were set, and the values in effect that follow from them.
 package struct GroupSettings: Hashable, Sendable {
@@ -43,9 +44,9 @@ package struct GroupSettings: Hashable, Sendable {
   private let firstBackoffMilliseconds: Int64
   private let maximumBackoffMilliseconds: Int64
 
-  /// - Parameter stored: from the table, which has the value of ``stored``.
+  /// - Parameter stored: from the table, which has the value of ``stored`` and the ``QueueNotes``.
   package init(_ stored: [String: String] = [:]) {
-    var written = stored
+    var written = stored.filter { !QueueNotes.isNote($0.key) }
     let fixedTopics = written.removeValue(forKey: Self.fixedTopicsKey)
     deadLetterAuthor = written.removeValue(forKey: Self.deadLetterAuthorKey)
     hasFixedTopics = fixedTopics.map { $0 == "true" } ?? Self.impliesFixedTopics(written)

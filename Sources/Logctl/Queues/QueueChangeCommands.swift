@@ -146,6 +146,8 @@ struct QueuesResetCommand: AsyncParsableCommand {
       if !self.position.dryRun {
         if !self.yes { try await Confirmation().ask(before: "reset queue \(self.name)", word: self.name) }
         try await client.resetQueue(self.name, to: starts)
+        let advanced = zip(parts, starts).filter { $0.startOffset < $1.offset }
+        await SkippedJobs.warn(in: advanced.map(\.0.topic), self.connection)
       }
       try self.position.print(
         zip(parts, starts).map {
@@ -159,7 +161,8 @@ struct QueuesDeleteCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "delete", abstract: "Deletes a queue with its settings and its progress.",
     discussion: """
-      Stop its workers first. No topic or record is deleted. Asks you to type the queue's name, unless you give --yes.
+      Stop its workers first. Its topics stay, but no longer keep records for it. \
+      Asks you to type the queue's name, unless you give --yes.
 
       Examples:
         logctl queues delete emails

@@ -64,10 +64,11 @@ struct QueuesPurgeCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await self.connection.withClient { client in
-      let counts = try await client.describeQueue(self.name).counts
-      let jobs = (counts.waiting + counts.inBackoff).counting("job")
+      let queue = try await client.describeQueue(self.name)
+      let jobs = (queue.counts.waiting + queue.counts.inBackoff).counting("job")
       if !self.yes { try await Confirmation().ask(before: "drop \(jobs) of queue \(self.name)", word: self.name) }
       try Terminal.say("dropped \(await client.purgeQueue(self.name).counting("job"))")
+      await SkippedJobs.warn(in: queue.topics, self.connection)
     }
   }
 }

@@ -56,7 +56,7 @@ struct QueueOptions: ParsableArguments {
 
   @Flag(
     help:
-      "Keep jobs and dead letters until all queues have finished them, whatever the retention, and then delete them for all readers."
+      "Keep jobs and dead letters until all queues have finished them and all groups have read them, and then delete them."
   )
   var deleteFinished = false
 

@@ -54,15 +54,33 @@ struct QueueSetup {
       try await client.alterSettings(edits, ofGroup: self.name)
     }
     let queue = try await client.describeQueue(self.name)
+    // A queue deletes only in topics that a user who may trim them has named.
+    if self.deletesFinished, !Set(queue.topics).isSubset(of: self.addedTopics) {
+      try await client.createQueue(self.name, topics: queue.topics, settings: [:])
+    }
     for topic in self.deletesFinished ? queue.topics + [queue.deadLetterTopic].compactMap(\.self) : [] {
       try await leader { try await $0.setConfig([TopicConfig.Name.followsQueues: "true"], ofTopic: topic, at: $1) }
     }
     await Self.warnOfExpiry(in: queue, leader)
+    await self.warnOfRetention(in: queue, leader)
     let topics = queue.topics.isEmpty ? "no topic" : queue.topics.joined(separator: ", ")
     let fate = queue.deadLetterTopic.map { "go to \($0)" } ?? "are dropped"
     try Terminal.say("queue \(self.name) takes jobs from \(topics); those that fail for good \(fate)")
     if let owner = self.present?.owner {
       Terminal.complain("\(GroupView.shown(owner)) manages this queue and may undo the change")
+    }
+  }
+
+  private func warnOfRetention(in queue: QueueDescription, _ leader: LeaderCall) async {
+    let following = await leader.topicsFollowingQueues(among: queue.topics)
+    let added = self.addedTopics.filter { self.present?.topics.contains($0) != true }
+    for topic in added where !following.isEmpty && !following.contains(topic) {
+      Terminal.complain(
+        "unlike \(following[0]), topic \(topic) has ordinary retention, so its jobs can expire: add --delete-finished")
+    }
+    guard GroupSettings(queue.settings).start != .earliest else { return }
+    for topic in following where self.deletesFinished || added.contains(topic) {
+      if queue.partitions.contains(where: { $0.topic == topic && $0.startOffset > 0 }) { SkippedJobs.warn(in: topic) }
     }
   }
 

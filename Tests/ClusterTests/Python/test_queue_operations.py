@@ -119,8 +119,8 @@ class Operations(Case):
         queue = self.create("jobs", "--delete-finished")
         other = self.create("other", "--topic=jobs")
         self.node.produce("jobs", *"abcd")
+        queue.settle(queue.take(3))
         queue.settle(queue.take(), "reject")
-        queue.settle(queue.take(2))
         other.settle(other.take(2))
         noise = self.topic()
         for _ in range(120):
@@ -129,11 +129,9 @@ class Operations(Case):
         self.assertEqual((self.start_of("jobs"), self.start_of("jobs.dead")), (2, 0))
         self.node.logctl("topics", "trim", "jobs", "--before=latest", "--dry-run")
         self.assertIn(b'"other" loses up to 2 unfinished jobs', self.node.logctl_errors)
-        with self.refused(400, saying="--append-missing"):
-            self.node.web("POST", f"{queue.path}/redrive")
         other.delete()
         self.node.logctl("queues", "redrive", "jobs")
-        self.assertEqual(values(queue.take(2)), ["d", "a"])
+        self.assertEqual(values(queue.take()), ["d"])
         eventually("the letter goes", lambda: self.start_of("jobs.dead") == 1)
 
     def test_a_delay_beyond_the_retention_names_its_jobs(self):
@@ -154,6 +152,9 @@ class Operations(Case):
         for left in range(count - 1, 0, -10):
             worker.settle(worker.take(min(left, 10)))
         self.await_counts(queue, accepted=count - 1, dead_letters=1)
+        # The failed job keeps all later ones, so its redrive must work while the disk is full.
+        self.node.logctl("queues", "redrive", "jobs")
+        worker.settle(worker.take())
         for _ in range(count // 8):
             eventually(
                 "there is space",

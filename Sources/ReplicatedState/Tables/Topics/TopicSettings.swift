@@ -39,6 +39,8 @@ package struct TopicSettings: Hashable, Sendable {
   /// Whether records stay until all queues of the topic have finished them, and then go.
   package var followsQueues: Bool { cleanup != .compact && written[Self.followsQueuesName] == "true" }
 
+  package var takesDeadLetters: Bool { written[Self.takesDeadLettersName] == "true" }
+
   var feature: Feature? {
     if SchemaPolicy(self) != nil { return .schemas.part("topics that check schemas") }
     if written[Self.followsQueuesName] != nil { return .queues.part(Self.followsQueuesName) }

@@ -1,0 +1,73 @@
+import Authorization
+import GroupProtocols
+import LogFormat
+import ReplicaInterface
+import ReplicatedState
+
+/// Reads and writes the ``QueueNotes``.
+extension QueueCoordinator {
+  /// Returns the notes with all proposed changes, and with estimates for the topics that an earlier release has added.
+  func notes(of name: String) -> QueueNotes {
+    guard let group = stored(name), group.isQueue else { return QueueNotes([:]) }
+    var notes = QueueNotes(group.settings)
+    for topic in topics(of: group) where notes.authorities[topic.partitions[0]] == nil {
+      let settings = GroupSettings(group.settings)
+      notes.authorities[topic.partitions[0]] = inheritedAuthority(of: group, settings, in: topic)
+      for number in topic.partitions {
+        guard let progress = group.partitions[number], let start = log.topics?.partition(number)?.startOffset else {
+          continue
+        }
+        var isSlowest: Bool {
+          log.proposed(QueueTable.self)?.groups.allSatisfy {
+            $0.value.partitions[number]?.start ?? progress.start >= progress.start
+          } == true
+        }
+        let skips = progress.possibleSkips(
+          startedAtEarliest: settings.start == .earliest,
+          deletedAtOnce: topic.settings.followsQueues && topic.settings.retentionMilliseconds == nil && isSlowest)
+        // A redrive has accepted the letters that it skipped, so its totals say nothing.
+        let isRedrive = settings[.owner] == GroupSettings.redriveOwner
+        notes[number].skip(isRedrive ? Offset(0)..<progress.next : skips, logStart: start)
+      }
+    }
+    return notes
+  }
+
+  /// The table has only the name of a queue's creator, which does not show an administrator's rights. So a queue that
+  /// was set up with its topics goes on deleting jobs, though not dead letters.
+  private func inheritedAuthority(
+    of group: QueueTable.Group, _ settings: GroupSettings, in topic: Topic
+  ) -> QueueNotes.Authority {
+    let creator = Caller(identity: Identity(subject: Subject(group.user), profile: .client), address: nil)
+    let mayTrim =
+      settings.hasFixedTopics && !topic.settings.takesDeadLetters
+      || catalog.gate.allows(.deleteRecords, on: topic.name.rawValue, to: creator)
+    return settings.authority(in: topic.settings, isNamed: settings.hasFixedTopics, mayTrim: mayTrim)
+  }
+
+  /// Returns the topics in which a queue has started, with deleted ones and without `log`.
+  func topics(of group: QueueTable.Group) -> [Topic] {
+    let table = log.topics
+    var seen = Set<TopicID>()
+    return group.partitions.keys.sorted().compactMap { table?.topic(of: $0) }.filter { seen.insert($0.id).inserted }
+  }
+
+  /// Writes nothing if the table has these notes already.
+  func changeNotes(of name: String, completion: @escaping QueueHandle.Completion, _ change: (inout QueueNotes) -> Void)
+  {
+    // The proposal may answer callers, and what they do then must come before the settings are read.
+    log.proposeTurn()
+    guard checkLeadership() else { return completion(notLeader) }
+    guard let group = stored(name), group.isQueue else { return completion(.queue(.notFound(name))) }
+    var notes = notes(of: name)
+    change(&notes)
+    let settings = notes.stored(in: group.settings)
+    guard settings != group.settings else { return completion(nil) }
+    let command = QueueAdminCommand(changes: [QueueChange(name, .configure(user: group.user, settings: settings))])
+    log.submit(.table(command)) { [self] result in
+      guard case .failure(let failure) = result else { return completion(nil) }
+      endIfLogWasCut(after: failure)
+      completion(BrokerError(failure))
+    }
+  }
+}

@@ -1,0 +1,62 @@
+import GroupProtocols
+import LogFormat
+import ReplicaInterface
+import ReplicatedState
+
+/// Keeps the ``QueueNotes`` in step with the changes that users make.
+extension QueueHandle {
+  /// Returns the operations with the notes that follow from them, so that both share an entry.
+  ///
+  /// - Parameter named: the topics that the caller has named to set the queue up.
+  func addingNotes(to operations: [QueueChange.Operation], named: [String], user: String) -> [QueueChange.Operation] {
+    guard let table = log.latestTopics else { return operations }
+    let group = coordinator.stored(name)
+    var stored = group?.settings ?? [:]
+    var started = Set<PartitionNumber>()
+    var result: [QueueChange.Operation] = []
+    for operation in operations {
+      if case .start(let starts, _) = operation { started.formUnion(starts.keys) }
+      if case .configure(_, let settings) = operation { stored = settings } else { result.append(operation) }
+    }
+    var notes = coordinator.notes(of: name)
+    let settings = GroupSettings(stored)
+    let joined = table.names(of: started).map(\.topic.rawValue).filter(isNew(topic:))
+    for (names, isNamed) in [(joined, false), (named, true)] {
+      for topic in names.compactMap(queues.catalog.lookUp) where topic.name != .log {
+        let authority = settings.authority(
+          in: topic.settings, isNamed: isNamed,
+          mayTrim: gate.allows(.deleteRecords, on: topic.name.rawValue, to: caller))
+        // Workers often repeat the creation when they start, which must not take the authority away.
+        if !isNamed || authority != .nothing { notes.authorities[topic.partitions[0]] = authority }
+      }
+    }
+    notes.record(operations, after: group?.partitions ?? [:], in: table)
+    stored = notes.stored(in: stored)
+    let isConfigured = result.count < operations.count || stored != group?.settings ?? [:]
+    return isConfigured ? result + [.configure(user: user, settings: stored)] : result
+  }
+
+  /// Whether naming the topic again would give the queue an authority that it lacks.
+  func canAuthorize(in topic: String) -> Bool {
+    queues.catalog.lookUp(topic).map { coordinator.notes(of: name).authorities[$0.partitions[0]] } == .nothing
+      && gate.allows(.deleteRecords, on: topic, to: caller) && gate.allows(.changeGroupSettings, on: name, to: caller)
+  }
+
+  /// Keeps records from counting as finished when they are accepted.
+  func noteSkipped(_ receipts: [QueueReceipt], completion: @escaping Completion) {
+    coordinator.changeNotes(of: name, completion: completion) { notes in
+      for receipt in receipts {
+        let start = log.topics?.partition(receipt.partition)?.startOffset ?? Offset(0)
+        notes[receipt.partition].skip(Range(only: receipt.offset), logStart: start)
+      }
+    }
+  }
+}
+
+extension GroupSettings {
+  /// Subscribing to dead letters is a way to look at them, so it never lets a queue delete them.
+  func authority(in topic: TopicSettings, isNamed: Bool, mayTrim: Bool) -> QueueNotes.Authority {
+    guard mayTrim, isNamed || !topic.takesDeadLetters else { return .nothing }
+    return self[.owner] == Self.redriveOwner ? .sentLetters : .finishedJobs
+  }
+}

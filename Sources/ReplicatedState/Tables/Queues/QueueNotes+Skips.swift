@@ -1,0 +1,45 @@
+package import LogFormat
+
+extension QueueNotes {
+  /// Notes the records that an administrative change passes over or brings back. Only workers finish records.
+  ///
+  /// - Parameter progress: the queue's progress before the change.
+  package mutating func record(
+    _ operations: [QueueChange.Operation], after progress: [PartitionNumber: QueueProgress], in topics: TopicTable
+  ) {
+    func skip(_ offsets: Range<Offset>, in number: PartitionNumber) {
+      guard let logStart = topics.partition(number)?.startOffset else { return }
+      self[number].skip(offsets.clamped(to: (progress[number]?.start ?? logStart)..<Offset(.max)), logStart: logStart)
+    }
+    for operation in operations {
+      switch operation {
+      case .declare, .configure: break
+      case .delete: removeAll { _ in true }
+      case .forget(let numbers): removeAll(where: Set(numbers).contains)
+      case .advance(let number, let steps): for step in steps { skip(step.offsets, in: number) }
+      case .start(let starts, _):
+        for (number, start) in starts {
+          let earlier = progress[number] == nil ? Partition() : self[number]
+          self[number] = Partition()
+          self[number].skipped = earlier.skipped.clamped(to: Offset(0)..<start)
+          skip(Offset(0)..<start, in: number)
+        }
+      }
+    }
+    removeAll { !topics.contains($0) }
+  }
+}
+
+extension QueueProgress {
+  /// Returns the records that a queue without notes may have skipped, as far as its totals show.
+  ///
+  /// - Parameter deletedAtOnce: whether retention has been removing all that this queue passed. If not, the records
+  ///   of an old reset or purge can be anywhere.
+  package func possibleSkips(startedAtEarliest: Bool, deletedAtOnce: @autoclosure () -> Bool) -> Range<Offset> {
+    if totals.dropped > 0, !deletedAtOnce() { return Offset(0)..<next }
+    // A redriven job is counted twice, which would hide a skipped record.
+    let letters = startedAtEarliest ? totals.deadLetters : 0
+    let counts = [totals.accepted, totals.expired, letters, UInt64(unfinished.recordCount)]
+    return Offset(0)..<Offset(counts.reduce(next.rawValue) { $0 - min($0, $1) })
+  }
+}
