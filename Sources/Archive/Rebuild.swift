@@ -53,8 +53,11 @@ package struct Rebuild: Sendable {
     if let made = try await threads.run({ try replay.run() }) { return made }
     if !lost.isEmpty, depth < Self.maximumDepth {
       for input in lost {
-        guard let made = try? await make(input, beside: replay.scratch, depth: depth + 1) else { continue }
-        try await threads.run { try replay.scratch.merged.copy(input, from: made) }
+        // An outage must not make the file count as lost.
+        do {
+          let made = try await make(input, beside: replay.scratch, depth: depth + 1)
+          try await threads.run { try replay.scratch.merged.copy(input, from: made) }
+        } catch let error where error is ArchiveError || error is ObjectFault { continue }
       }
       try Task.checkCancellation()
       if let made = try await threads.run({ try replay.run() }) { return made }

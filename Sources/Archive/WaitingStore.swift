@@ -16,8 +16,11 @@ struct WaitingStore: ObjectStore {
         try Task.checkCancellation()
         attempts += 1
         // The listing returns when the store is back.
-        guard let bytes = try await list(key)[key], bytes >= range.upperBound, attempts < Self.attemptsPerObject
-        else { throw error }
+        guard let bytes = try await list(key)[key], bytes >= range.upperBound else { throw error }
+        guard attempts >= Self.attemptsPerObject else { continue }
+        // A restore would take an `ArchiveError` for a lack in the archive.
+        guard let failure = error as? ArchiveError, failure.refusal == nil else { throw error }
+        throw Outage(description: "the store has \(key), but keeps failing to send it: \(error)")
       }
     }
   }

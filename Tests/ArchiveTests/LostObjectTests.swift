@@ -146,6 +146,18 @@ import Testing
     #expect(try await restored.offsets(in: "a") == Array(0..<15))
   }
 
+  @Test func `A store that fails during a rebuild does not make the file count as lost`() async throws {
+    let (node, shared, _) = try await archived()
+    let bases = node.store.objects.keys.filter { $0.contains("/bases/") }
+    node.wait(.seconds(2 * 86_400))
+    try await node.upload()
+    spoil(shared[1], of: node, by: .deleted)
+    node.store.beforeEachRequest { method, key in
+      if method == "GET", bases.contains(key) { throw ArchiveError("503 SlowDown") }
+    }
+    await #expect(throws: Outage.self) { try await RestoredLog(from: node.store, skipsMissing: true) }
+  }
+
   @Test(arguments: [[0], [1], [2], [0, 1], [0, 2]], [false, true])
   func `A restore names the records of lost objects, and restores all others on request`(
     lost: [Int], borrows: Bool
