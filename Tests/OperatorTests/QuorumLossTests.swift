@@ -74,6 +74,32 @@ import Testing
     #expect(recovery == nil && !steps.contains { $0.reason == .quorumLost })
   }
 
+  @Test("a recovery that waits for the archive says so, and needs its own consent to go on", arguments: [false, true])
+  func waitsForArchive(hasSecondSurvivor: Bool) async throws {
+    var observation = try await observation()
+    let offer = try #require(status(observation).recovery)
+    let token = try #require(offer["token"]?.string)
+    observation.resource.content["status"]?["recovery"] = offer
+    observation.resource.content["metadata"]?["annotations"] = ["proglog.io/recover": .string(token)]
+    var survivor = try #require(observation.answers["log-0"]?.report)
+    if hasSecondSurvivor { observation.answers["log-1"] = .report(survivor) }
+    survivor.clusterID = QuorumLoss.newClusterID(after: try #require(survivor.clusterID), lastIndex: 102)
+    survivor.lastIndex = 150
+    survivor.recovery = RecoveryReport()
+    survivor.recovery?.isRunning = true
+    survivor.recovery?.archiveProblem = "503 SlowDown"
+    observation.answers["log-0"] = .report(survivor)
+    let (recovery, steps) = status(observation)
+    let message = try #require(recovery?["message"]?.string)
+    #expect(message.contains("503 SlowDown") && message.hasSuffix("proglog.io/recover=\(token)-without-archive"))
+    #expect(steps.contains { $0.reason == .quorumLost } && !steps.contains { $0.reason == .recovering })
+    observation.resource.content["metadata"]?["annotations"] = [
+      "proglog.io/recover": .string("\(token)-without-archive")
+    ]
+    let consent = try #require(status(observation).steps.first { $0.reason == .recovering })
+    #expect(consent.heldBackBy == nil)
+  }
+
   enum Others: CaseIterable {
     case notMade, ending, starting, lostNode, stuck, endedLongAgo, onNewVolumes, oneOfThem
   }

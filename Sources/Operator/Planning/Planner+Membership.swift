@@ -6,6 +6,8 @@ import ProgLogClient
 extension Planner {
   func membership(_ situation: Situation) -> [Step] {
     let cluster = situation.cluster
+    // Other survivors are still in the old cluster.
+    if cluster.leader == nil, let pod = cluster.recoveringPod { return [recovering(pod, situation)] }
     if cluster.clusterIDs.count > 1 { return [clustersDiffer(situation)] }
     guard cluster.clusterIDs.first != nil else { return firstStart(situation) }
     guard cluster.leader != nil else { return leaderless(situation) }

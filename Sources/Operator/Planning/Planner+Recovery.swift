@@ -129,7 +129,7 @@ extension Situation {
       + "this lasts, check network policies and the operator's CPU"
   }
 
-  private func whyReturning(_ ordinal: Int) -> String? {
+  fileprivate func whyReturning(_ ordinal: Int) -> String? {
     let name = podName(ordinal)
     guard let pod = observation[.pod, name] else { return "Pod \(name) is yet to be created" }
     let ready = pod.condition("Ready")
@@ -145,18 +145,51 @@ extension Situation {
   }
 }
 
+extension Situation {
+  /// Returns the offer in `status.recovery` that this pod carries out, unless the recovery was started by other means.
+  fileprivate func acceptedOffer(at pod: String) -> (token: String, claim: Step.RecoveryClaim)? {
+    guard let offer = observation.resource.status["recovery"], let token = offer["token"]?.string,
+      let abandoned = offer["clusterID"]?.string, let lastIndex = offer["lastIndex"]?.integer
+    else { return nil }
+    let new = QuorumLoss.newClusterID(after: abandoned, lastIndex: lastIndex)
+    guard cluster.reports[pod]?.clusterID == new else { return nil }
+    return (token, Step.RecoveryClaim(clusterID: abandoned, newClusterID: new, lastIndex: UInt64(clamping: lastIndex)))
+  }
+
+  fileprivate func recoveryProgress(at pod: String) -> String {
+    guard let problem = cluster.reports[pod]?.recovery?.archiveProblem else {
+      return "Pod \(pod) is beginning a new cluster, and may be reading the archive"
+    }
+    let consent = acceptedOffer(at: pod).map {
+      "annotate the ProgLog with \(Names.recoverAnnotation)=\($0.token)\(QuorumLoss.withoutArchive)"
+    }
+    return
+      "Pod \(pod) is beginning a new cluster, and waits for the archive: \(problem). It goes on once that can be read. To "
+      + "give up what only the archive has, \(consent ?? "repeat 'logctl cluster recover' with --without-archive")"
+  }
+}
+
 extension Planner {
+  /// Waits for a survivor that has given up its cluster, or passes on the consent to leave out the rest of the archive.
+  func recovering(_ pod: String, _ situation: Situation) -> Step {
+    if case (let token, var claim)? = situation.acceptedOffer(at: pod),
+      situation.observation.resource.annotations[Names.recoverAnnotation] == token + QuorumLoss.withoutArchive
+    {
+      claim.usesArchive = false
+      return administer(
+        .recover(at: pod, claim), pod, .recovering,
+        because: "the annotation \(Names.recoverAnnotation) gives up what only the archive has")
+    }
+    let progress = situation.recoveryProgress(at: pod)
+    return situation.cluster.reports[pod]?.recovery?.archiveProblem == nil
+      ? pending(.leaderMissing, progLog(situation), because: progress)
+      : refuse(.quorumLost, progLog(situation), because: progress)
+  }
+
   func leaderless(_ situation: Situation) -> [Step] {
     let cluster = situation.cluster
     if let sign = situation.signOfLeader {
       return [pending(.memberSilent, progLog(situation), because: situation.silence(despite: sign))]
-    }
-    if let pod = cluster.recoveringPod {
-      return [
-        pending(
-          .leaderMissing, progLog(situation),
-          because: "Pod \(pod) is beginning a new cluster, and may be reading the archive")
-      ]
     }
     guard let loss = QuorumLoss(situation) else {
       let (speaking, returning) = (cluster.votersThatSpeak.count, situation.returningVoters)
@@ -190,12 +223,23 @@ extension Planner {
   /// by the name of the cluster: whoever carried it out may be gone.
   func describeRecovery(_ situation: Situation, in status: inout JSONValue) {
     let cluster = situation.cluster
+    if let pod = cluster.recoveringPod, status["recovery"]?.object != nil {
+      status["recovery"]?["message"] = .string(situation.recoveryProgress(at: pod))
+    }
     // Nobody can be asked; what was found before is not forgotten.
     guard !cluster.clusterIDs.isEmpty, cluster.recoveringPod == nil else { return }
     if status["lastRecovery"]?.object != nil {
       status["lastRecovery"]?["abandonedClaims"] = .array(situation.abandonedClaims.map(JSONValue.string))
     }
     let offered = status["recovery"]
+    // A survivor that restarts while it reads the archive is silent for a while, and its recovery is not over.
+    if cluster.leader == nil, let survivor = offered?["survivor"]?.string, cluster.reports[survivor] == nil,
+      let token = offered?["token"]?.string,
+      situation.observation.resource.annotations[Names.recoverAnnotation]?.hasPrefix(token) == true,
+      situation.ordinal(of: survivor).flatMap(situation.whyReturning) != nil
+    {
+      return
+    }
     status["recovery"] = QuorumLoss(situation)?.status
     guard let offered, let abandoned = offered["clusterID"]?.string, let lastIndex = offered["lastIndex"]?.integer
     else { return }
@@ -212,8 +256,10 @@ extension Planner {
     let kept = offered["survivor"]?.string.flatMap { cluster.reports[$0]?.recovery }
     let exception = kept?.hasArchive == true && kept?.archiveProblem == nil ? "unless the archive had it, " : ""
     let topics = kept.map { ". Now \($0.topics)" } ?? ""
+    let rest = kept?.archiveProblem.map { ". The archive may have more, which a restore would keep: \($0)" } ?? ""
     done["message"] = .string(
-      "ProgLog \(situation.observation.resource.key) recovered from a lost quorum, and \(exception)\(cost)\(topics)")
+      "ProgLog \(situation.observation.resource.key) recovered from a lost quorum, and \(exception)\(cost)\(topics)\(rest)"
+    )
     status["lastRecovery"] = done
   }
 }
