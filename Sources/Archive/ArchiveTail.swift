@@ -34,15 +34,21 @@ package struct ArchiveTail: Sendable {
     let folders = ArchiveFolder.all(of: cluster, in: listing)
     let end = log.flushedEnd.nextIndex
     var tails: [ArchiveTail] = []
-    for folder in folders {
-      let index = ArchiveIndex(cluster: folder.name, listing: listing)
-      guard let archived = index.runs.last?.entries.upperBound else { continue }
+    // A base is uploaded after its entries, so it shows how far they went even if their pieces are missing.
+    let histories = folders.map { ArchiveIndex(cluster: $0.name, listing: listing) }.compactMap { index in
+      [index.runs.last?.entries, index.bases.last?.entries].compactMap { $0?.upperBound }.max().map { (index, $0) }
+    }
+    guard let newest = histories.last?.0.folder else {
+      throw ArchiveError("the archive has no entries of cluster \(cluster), so check the node's --archive-url")
+    }
+    for (index, archived) in histories {
+      let folder = index.folder
       // Among several histories, a later term may be that of a copy.
       let shared = try await lastShared(
         with: log, before: min(end, archived), index, in: store, mayReplace: folders.count == 1, threads: threads)
       if let shared, index.gap(from: shared.index).lowerBound == archived {
         if shared.index.advanced(by: 1) < archived { tails.append(ArchiveTail(of: index, after: shared, in: store)) }
-      } else if archived > end, folder == folders.last {
+      } else if archived > end, folder == newest || shared != nil {
         throw ArchiveError(
           "folder \(folder.name) of the archive goes on to entry \(archived.rawValue - 1), but does not continue this log from "
             + "entry \(end.rawValue - 1); 'logctl restore' may keep more")

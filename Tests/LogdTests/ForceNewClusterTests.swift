@@ -96,7 +96,7 @@ import Testing
       (.leads, .hasLeader, "which is alive"), (.hasLeader(NodeID("b")), .hasLeader, "hears a leader, b"),
       (.leaderExpected, .hasLeader, "try again in a moment"),
       (.logMoved(last: LogIndex(7)), .logMoved, "ends at index 7, not at 5000"),
-      (.noSpace, .noSpace, "free some space"), (.inProgress, .changeInProgress, "already starting cluster beta"),
+      (.noSpace, .noSpace, "free some space"), (.inProgress, .changeInProgress, "already starting a new cluster"),
       (.stopping, .changeInProgress, "starting or stopping"),
       (.unfinished(outcome), .lostLeadership, "beta then starts by itself"),
     ] as [(ForceNewCluster.Refusal, AdminReason, String)])

@@ -79,7 +79,7 @@ extension ForceNewCluster {
         "this is the cluster to abandon, whose nodes could then rejoin; use another ID, or none")
     }
     self.init(abandoned: abandoned, clusterID: new, lastIndex: LogIndex(request.lastIndex))
-    usesArchive = request.hasUseArchive ? request.useArchive : nil
+    usesArchive = request.useArchive || !request.hasUseArchive
   }
 }
 

@@ -115,7 +115,7 @@ extension RPCStatus {
       case .inProgress:
         .admin(
           .unavailable, .changeInProgress,
-          "this node is already starting cluster \(order.clusterID); check its status in a moment")
+          "this node is already starting a new cluster for another call; check its status in a moment")
       case .stopping:
         .admin(.unavailable, .changeInProgress, "this node is starting or stopping, and nothing was changed; try again")
       case .unfinished(let outcome):

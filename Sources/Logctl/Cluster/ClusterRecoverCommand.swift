@@ -13,6 +13,9 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
       a longer log. The node first takes what its archive has beyond its log. Acknowledged records that reached neither \
       are lost. Open transactions are aborted, and the members of groups join again.
 
+      If the archive cannot be read, the command changes nothing. If it fails later, the node waits for it. You can \
+      interrupt the command and repeat it, also with --without-archive.
+
       The node keeps its log and becomes the only voter of a cluster with a new ID. The old cluster's other nodes do \
       not belong to it, even if they do come back: stop them, and let them join with empty data directories. A node \
       that still hears from a leader refuses.
@@ -24,6 +27,8 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
 
   /// A node that was down for days has as many of entries to read.
   private static let archiveTimeout = Duration.seconds(86_400)
+  /// The time between two looks at a node that reads its archive.
+  private static let watchInterval = Duration.seconds(1)
 
   @Option(
     help: ArgumentHelp(
@@ -59,20 +64,50 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
     }
     let admin = AdminClient(timeout: timeout, security: security)
     let before = try await admin.status(of: seeds[0])
-    if before.leaderName == nil, before.clusterID == clusterID {
+    if before.leaderName == nil, before.clusterID == clusterID, before.recovery?.isRunning != true {
       try await Self.checkLongest(before, seeds: seeds, admin)
     }
     let readsArchive = usesArchive && before.recovery?.hasArchive == true
     if readsArchive {
       Terminal.complain("comparing the log with its archive; 'logctl cluster status' shows the log grow")
     }
-    let recovered = try await AdminClient(timeout: readsArchive ? Self.archiveTimeout : timeout, security: security)
-      .recover(
+    if usesArchive, before.leaderName == nil, before.recovery == nil {
+      Terminal.complain("this node's release reads no archive; if the cluster has one, 'logctl restore' may keep more")
+    }
+    let recovered = try await withThrowingTaskGroup(of: Void.self) { tasks in
+      if usesArchive { tasks.addTask { try await Self.reportWaits(of: seeds[0], admin) } }
+      defer { tasks.cancelAll() }
+      return try await AdminClient(timeout: readsArchive ? Self.archiveTimeout : timeout, security: security).recover(
         seeds[0], abandoning: clusterID, newClusterID: newClusterID, lastIndex: before.lastIndex,
         usesArchive: usesArchive)
+    }
     let after = try await admin.status(of: seeds[0])
+    // A node of release 0.4.0 does not wait for its archive.
+    if usesArchive, let problem = after.recovery?.archiveProblem {
+      throw ClusterRefusal(
+        description: "cluster \(recovered.clusterID) has begun without a part of the archive: \(problem). To get those "
+          + "records, stop the node before clients write to it, and run 'logctl restore' with --cluster \(clusterID)")
+    }
     let lackingFiles = after.clusterVersion > 1 ? try await admin.files(at: seeds[0]).lackingFiles : 0
     return Self.lines(before, clusterID, recovered, after, lackingFiles: lackingFiles)
+  }
+
+  /// Says what a node waits for and what to do, in a clause without a subject.
+  static func waiting(for problem: String) -> String {
+    "waits for the archive: \(problem). It goes on once that can be read. To give up what only the archive has, repeat "
+      + "'logctl cluster recover' with --without-archive"
+  }
+
+  private static func reportWaits(of node: NodeAddress, _ admin: AdminClient) async throws {
+    var reported: String?
+    while true {
+      try await Task.sleep(for: Self.watchInterval)
+      guard let recovery = try? await admin.status(of: node).recovery, recovery.isRunning else { continue }
+      if let problem = recovery.archiveProblem, problem != reported {
+        Terminal.complain("the node \(Self.waiting(for: problem))")
+      }
+      reported = recovery.archiveProblem
+    }
   }
 
   private static func checkLongest(_ chosen: NodeReport, seeds: [NodeAddress], _ admin: AdminClient) async throws {
@@ -114,7 +149,8 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
           : [])
     }
     return [
-      "cluster \(recovered.clusterID) has begun with \(name) alone; cluster \(abandoned) is given up",
+      "cluster \(recovered.clusterID) has begun with \(name) alone; "
+        + "\(abandoned == recovered.clusterID ? "the old cluster" : "cluster \(abandoned)") is given up",
       "kept: all that \(name) had\(ofLog)",
       "lost: what the others acknowledged beyond that (entries after index \(recovered.lastIndex)), if there was any",
       "next: \(next)",

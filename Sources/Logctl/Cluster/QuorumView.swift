@@ -15,6 +15,7 @@ struct QuorumView {
     }
     let voters = best.members.filter { $0.role == .voter }
     let needed = voters.count / 2 + 1
+    let recovering = reports.first { $0.recovery?.isRunning == true } ?? best
     let problem: String?
     switch (best.state, best.leaderName) {
     case (.leader, _):
@@ -27,9 +28,11 @@ struct QuorumView {
     case (_, _?):
       // A follower forgets a leader of whom it hears nothing, and a leader steps down that no quorum answers.
       problem = nil
-    case (_, nil) where best.recovery?.isRunning == true:
+    case (_, nil) where recovering.recovery?.isRunning == true:
       problem =
-        "no leader: \(best.identity.name) is beginning a new cluster, and may be reading the archive; leave the others stopped"
+        "no leader: \(recovering.identity.name) is beginning a new cluster, and "
+        + (recovering.recovery?.archiveProblem.map(ClusterRecoverCommand.waiting) ?? "may be reading the archive")
+        + "; leave the others stopped"
     case (_, nil):
       let answering = voters.count { voter in reports.contains { $0.identity == voter.identity } }
       problem =

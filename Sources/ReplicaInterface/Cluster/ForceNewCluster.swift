@@ -12,8 +12,8 @@ package struct ForceNewCluster: Sendable, Hashable {
   package var clusterID: String
   /// The last entry of this node's log, as the administrator saw it.
   package var lastIndex: LogIndex
-  /// Whether the node first takes what its archive has beyond that; nil: it does if it can.
-  package var usesArchive: Bool?
+  /// Whether the node first takes what its archive has beyond that. False is the consent to lose that.
+  package var usesArchive = true
 
   package init(abandoned: String, clusterID: String, lastIndex: LogIndex) {
     self.abandoned = abandoned

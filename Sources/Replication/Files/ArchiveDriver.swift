@@ -112,7 +112,7 @@ package final class ArchiveDriver: Sendable {
 
   private func lead() async throws {
     if let need = try await environment.eventLoop.submit({ [files] in files.replica.archiveNeed }).get() {
-      try await withStore { try await ArchiveRecovery(files: files, store: $0, threads: threads).carryOut(need) }
+      try await ArchiveRecovery(files: files, need: need, threads: threads).attempt(with: withStore)
     }
     guard phase.withLock({ $0 }) != .closed, let view = try await files.replica.fileView(), view.leads,
       let cluster = view.status.clusterID

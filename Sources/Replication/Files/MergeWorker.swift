@@ -240,6 +240,8 @@ struct MergeWorker {
         if error is ObjectFault {
           files.replica.remote.withFaults { $0.note(.failure(error), of: file) }
         }
+        // A recovery has no other member to get the result from, so it waits for the input.
+        if try await files.replica.delaysRecovery(for: "\(error)") { throw error }
         failed.increment()
         files.keeper.fail(point, why: "\(error)")
         throw error

@@ -47,10 +47,12 @@ package final class NodeFiles: Sendable {
     if let findings = ObjectFindingsFile(in: replica.log.path, environment).read(logger) {
       replica.remote.withFaults { $0.findings = findings }
     }
+    let marker = try? environment.readSmallFile(ArchiveRecovery.markerPath(of: replica.log))
     replica.updateFiles { [note = noteFile.initial, hasTiering = tierPolicy != nil] in
       $0.retention.note = note
       $0.hasTiering = hasTiering
       $0.hasArchive = settings.archiveURL != nil
+      $0.hasRecoveryMarker = marker != nil
     }
   }
 

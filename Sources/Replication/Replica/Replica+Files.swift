@@ -21,6 +21,8 @@ struct FileState {
   /// Whether this node is set to move old records to object storage.
   var hasTiering = false
   var hasArchive = false
+  /// Whether the node found ``ArchiveRecovery/markerPath(of:)`` when it started.
+  var hasRecoveryMarker = false
   var retention = RetentionStatus()
 }
 

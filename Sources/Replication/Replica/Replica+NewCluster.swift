@@ -12,30 +12,50 @@ import ReplicatedState
 /// 1. The log's metadata says that it belongs to the new cluster, and that this is being begun. Nobody of the old one is listened to
 ///    any more, for every greeting has the cluster. Before this is on the disk everything is as it was; after it there is no way
 ///    back, and every start goes on with the second step.
-/// 2. The node takes what its archive has beyond its log. Then the core appends the entries that fence clients and the configuration
-///    of which this node is the only voter, and commits them.
+/// 2. The node takes what its archive has beyond its log, and waits for that until an order leaves the archive out.
+///    Then the core appends the entries that fence clients and the configuration of which this node is the only voter,
+///    and commits them.
 /// 3. The metadata says no more that the cluster is being begun.
 extension Replica {
   package func forceNewCluster(
     _ order: ForceNewCluster,
     completion: @escaping (Result<ForceNewCluster.Outcome, ForceNewCluster.Refusal>) -> Void
   ) {
+    forceNewCluster(order, isArchiveChecked: false, completion: completion)
+  }
+
+  func forceNewCluster(
+    _ order: ForceNewCluster, isArchiveChecked: Bool,
+    completion: @escaping (Result<ForceNewCluster.Outcome, ForceNewCluster.Refusal>) -> Void
+  ) {
     guard !state.shutdown.isClosed, let transport = state.peers.transport else {
       return completion(.failure(.stopping))
+    }
+    // A repeated order takes the place of the first, whose caller may be gone. Status shows the new ID by now, so it may
+    // name either cluster.
+    if let begun = state.affiliation.newCluster, let need = archiveNeed,
+      [need.cluster, begun.id].contains(order.abandoned)
+    {
+      state.affiliation.newCluster?.completion = completion
+      begun.completion?(.failure(.inProgress))
+      if !order.usesArchive { leaveOutArchive() }
+      return continueNewCluster()
     }
     switch order.step(nodeStatus, electionTimeout: configuration.raft.electionTimeout) {
     case .refused(let refusal): completion(.failure(refusal))
     case .done(let outcome): completion(.success(outcome))
-    case .begin where state.affiliation.uncheckedOrder != nil: completion(.failure(.inProgress))
-    case .begin where order.usesArchive == true && state.files.hasArchive:
-      state.affiliation.uncheckedOrder = (order, completion)
+    case .begin where state.affiliation.newCluster != nil: completion(.failure(.inProgress))
     case .begin(let outcome):
+      state.affiliation.uncheckedOrder.take()?.completion(.failure(.inProgress))
+      if order.usesArchive, state.files.hasArchive, !isArchiveChecked {
+        state.affiliation.uncheckedOrder = (order, completion)
+        return
+      }
       state.affiliation.recovered = nil
       state.affiliation.beforeArchive = recoveryStatus
-      state.affiliation.archiveProblem = order.usesArchive == false && state.files.hasArchive ? "it was left out" : nil
       state.affiliation.newCluster = ReplicaState.Affiliation.NewCluster(
-        id: order.clusterID, completion: completion, outcome: outcome, abandoned: state.affiliation.notedID,
-        awaitsArchive: order.usesArchive != false)
+        id: order.clusterID, completion: completion, outcome: outcome, abandoned: state.affiliation.notedID)
+      if !order.usesArchive { leaveOutArchive() }
       state.affiliation.notedID = order.clusterID
       // Closes all connections to the old one's nodes, and with that nothing of them is heard while the disk writes.
       transport.identity.clusterID = order.clusterID

@@ -69,6 +69,7 @@ extension Replica {
     state.steps.timer = nil
     for read in reads { read(.failure(.shuttingDown)) }
     for change in changes { change(.failure(.lostLeadership)) }
+    state.affiliation.uncheckedOrder.take()?.completion(.failure(.stopping))
     // Its note may have come to the disk or not: the next start knows.
     if let newCluster { newCluster.completion?(.failure(.unfinished(newCluster.outcome))) }
     state.deliveries.run()

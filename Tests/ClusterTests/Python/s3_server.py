@@ -2,7 +2,8 @@
 
     s3_server.py HOST [faulty]     prints its URL, then a line for each fault and each kind of request
 
-The bucket begins with the files below the folder in OBJECTS.
+The bucket begins with the files below the folder in OBJECTS. While the file in HARM exists, it names a harm (503, 403, hang, damage
+or loss) and a pattern for the keys whose reads suffer it.
 """
 
 import hashlib
@@ -13,6 +14,7 @@ import os
 import pathlib
 import re
 import sys
+import threading
 import time
 
 from botocore.auth import S3SigV4Auth
@@ -46,9 +48,19 @@ def is_signed(request, body):
     return signature == expected and request.headers["x-amz-content-sha256"] == hashlib.sha256(body).hexdigest()
 
 
+def harm_to(key):
+    try:
+        harm, pattern = pathlib.Path(os.environ["HARM"]).read_text().split()
+    except (KeyError, FileNotFoundError):
+        return None
+    return harm if re.search(pattern, key) else None
+
+
 def without_the_newest(listing):
     def shown(match):
         key = re.search("<Key>(.*?)</Key>", match[0])[1]
+        if harm_to(key) == "loss":
+            return ""
         return match[0] if written.get(f"/backups/{key}", 0) + LATENESS <= time.monotonic() else ""
 
     return re.sub("<Contents>.*?</Contents>", shown, listing, flags=re.S)
@@ -73,6 +85,12 @@ def serve(request):
         return answer
     if not is_signed(request, body):
         return error(403, "SignatureDoesNotMatch")
+    harm = harm_to(request.path) if request.method == "GET" else None
+    if harm == "hang":
+        print("hanging", flush=True)
+        threading.Event().wait()
+    if refusal := {"503": (503, "SlowDown"), "403": (403, "AccessDenied"), "loss": (404, "NoSuchKey")}.get(harm):
+        return error(*refusal)
     time.sleep(0.3 if fault == "slow" else 0)
     written.setdefault(request.path, time.monotonic())
     if "list-type" in request.args:
@@ -80,6 +98,8 @@ def serve(request):
     answer = Response.from_app(s3, environ, buffered=True)
     if "list-type" in request.args:
         answer.set_data(without_the_newest(answer.get_data(True)))
+    if harm == "damage":
+        answer.set_data(answer.get_data()[::-1])
     if fault == "half":
         answer.response = [answer.get_data()[: len(answer.get_data()) // 2]]
     return error(500, "InternalError") if fault == "lost answer" else answer

@@ -64,7 +64,11 @@ class Case(unittest.TestCase):
     def start_store(self):
         """Returns the flags of a node that archives into it."""
         self.store = Program(
-            self.folder / "s3.log", sys.executable, pathlib.Path(__file__).with_name("s3_server.py"), "127.0.0.1"
+            self.folder / "s3.log",
+            sys.executable,
+            pathlib.Path(__file__).with_name("s3_server.py"),
+            "127.0.0.1",
+            environment={"HARM": str(self.folder / "harm")},
         )
         self.addCleanup(self.store.kill)
         self.store.start()

@@ -36,7 +36,7 @@ final class RecoveryDrill: @unchecked Sendable {  // Its tasks run on the schedu
       let archived = cluster.archive?.wantedFrom ?? LogIndex(0)
       lose(others)
       for other in others { cluster.peers.unblock(from: other.host, to: survivor.host) }
-      let (before, after) = try await forceNewCluster(at: survivor)
+      let (before, after) = try await forceNewCluster(at: survivor, mayLackArchive: archived <= LogIndex(1))
       if after.advanced(by: 1) < archived {
         cluster.recorder.fail(
           "a recovery keeps what the archive has", "it ends at \(after), and the archive before \(archived)")
@@ -76,20 +76,24 @@ final class RecoveryDrill: @unchecked Sendable {  // Its tasks run on the schedu
   }
 
   /// - Returns: the last entry that the survivor had, and the last one of the old cluster that it has now.
-  private func forceNewCluster(at survivor: Node) async throws -> (before: LogIndex, after: LogIndex) {
+  private func forceNewCluster(
+    at survivor: Node, mayLackArchive: Bool
+  ) async throws -> (before: LogIndex, after: LogIndex) {
+    var usesArchive = true
     while true {
       try await technician.sleep(for: .milliseconds(100))
       guard let server = survivor.server, let status = survivor.nodeStatus, let abandoned = status.clusterID else {
         continue
       }
       var order = ForceNewCluster(abandoned: abandoned, clusterID: Self.newClusterID, lastIndex: status.raft.lastIndex)
-      order.usesArchive = true
+      order.usesArchive = usesArchive
       var answer: Result<ForceNewCluster.Outcome, ForceNewCluster.Refusal>?
       server.process.loop.enter { server.replica.forceNewCluster(order) { answer = $0 } }
       try await technician.wait { answer == nil ? "the recovery does not end" : nil }
       switch answer {
       case .success(let outcome): return (order.lastIndex, outcome.lastIndex)
       case .failure(.hasLeader), .failure(.leaderExpected), nil: continue
+      case .failure(.archive) where mayLackArchive: usesArchive = false
       case .failure(let refusal): throw refusal
       }
     }
