@@ -63,7 +63,8 @@ struct ConsoleCommand: AsyncParsableCommand {
       let kubernetes = self.connection.kubernetes
       var session = ConsoleSession(
         name: kubernetes.kube?.description ?? self.connection.context ?? servers.seeds[0].description,
-        configuration: self.connection.configuration(servers), host: CommandLineHost())
+        configuration: self.connection.configuration(servers),
+        host: CommandLineHost(configuration: self.connection.configuration(servers)))
       session.port = self.port
       session.allowsChanges = self.allowChanges
       session.archiveURL = self.archiveUrl
@@ -91,6 +92,8 @@ struct ConsoleCommand: AsyncParsableCommand {
 
 /// Lends the page what the other commands use.
 private struct CommandLineHost: ConsoleHost {
+  let configuration: ClientConfiguration
+
   func text(of error: any Error) -> String { Failure.text(error) }
 
   func environmentVariable(_ name: String) -> String? { Environment.process.value(name) }
@@ -107,6 +110,14 @@ private struct CommandLineHost: ConsoleHost {
   }
 
   func unusedSettings(of topic: TopicDescription) -> [String] { SettingsChange.unusedSettings(of: topic) }
+
+  func losses(of topic: TopicDescription, options: [String], by leader: LeaderCall) async throws -> [String] {
+    let settings: SettingOptions
+    do { settings = try SettingOptions.parse(options) } catch {
+      throw ValidationError(SettingOptions.message(for: error))
+    }
+    return await SettingsChange(of: topic, by: settings).preview(by: leader, self.configuration)
+  }
 
   func view(of acl: AdminClient.ACL) -> any Encodable & Sendable { ACLView(acl) }
 

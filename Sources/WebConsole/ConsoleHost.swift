@@ -16,6 +16,8 @@ package protocol ConsoleHost: Sendable {
   func retention(age: String?, bytes: String?) throws -> TopicRetention
   /// A sentence for each setting that has no effect.
   func unusedSettings(of topic: TopicDescription) -> [String]
+  /// Returns what `logctl topics alter` with these options would say about the records that it deletes.
+  func losses(of topic: TopicDescription, options: [String], by leader: LeaderCall) async throws -> [String]
   /// An ACL as `logctl acl list --format json` prints it.
   func view(of acl: AdminClient.ACL) -> any Encodable & Sendable
   /// A sentence if no copier has reported lately.

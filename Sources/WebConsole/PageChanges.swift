@@ -50,6 +50,12 @@ struct PageChanges: Sendable {
     let moves: [Move]
   }
 
+  struct TopicChange: Decodable, Sendable {
+    let name: String
+    /// The options of `logctl topics alter`.
+    let options: [String]
+  }
+
   struct Undeletion: Decodable, Sendable {
     let name: String
     let id: String
@@ -92,6 +98,16 @@ struct PageChanges: Sendable {
       )
     }
     return Done(warnings: self.host.unusedSettings(of: topic))
+  }
+
+  /// Says which records the change would delete. It changes nothing, so a read-only console answers too.
+  @Sendable func preview(_ change: TopicChange) async throws -> [String] {
+    guard let topic = try await self.leader({ try await $0.topics([change.name], at: $1) }).first else {
+      throw PageError(.notFound, "there is no topic \(change.name)")
+    }
+    do { return try await self.host.losses(of: topic, options: change.options, by: self.leader) } catch {
+      throw PageError(.badRequest, self.host.text(of: error))
+    }
   }
 
   @Sendable func undeleteTopic(_ topic: Undeletion) async throws -> Done {

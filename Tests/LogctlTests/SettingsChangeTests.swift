@@ -1,3 +1,4 @@
+import ArgumentParser
 import ProgLogClient
 import Testing
 
@@ -5,7 +6,8 @@ import Testing
 
 @Suite("What logctl says before it changes a topic")
 struct SettingsChangeTests {
-  private static let (hour, day) = (TopicRetention(age: .seconds(3600)), TopicRetention(age: .seconds(86_400)))
+  private static let hour = TopicRetention(age: .seconds(3600))
+  private static let follow = "-c proglog.retention.follow.queues"
 
   /// Two partitions with 100 records of 10 bytes each.
   private func topic(
@@ -18,38 +20,57 @@ struct SettingsChangeTests {
       retention: retention, cleanup: TopicCleanup(policy: policy))
   }
 
-  private func losses(
-    _ topic: TopicDescription, _ retention: TopicRetention, _ policy: TopicCleanup.Policy = .delete,
-    youngFrom: [UInt64]? = [20, 60]
-  ) -> [String] {
-    SettingsChange(of: topic, to: retention, policy).losses(youngFrom: youngFrom)
+  /// Returns the counts with which the sentences begin.
+  private func counts(from old: String, to new: String, _ facts: SettingsChange.Facts) throws -> String {
+    func options(_ text: String) throws -> SettingOptions { try .parse(text.split(separator: " ").map(String.init)) }
+    let rules = SettingsChange(of: topic(), by: try options(old)).new
+    var present = TopicDescription(
+      name: "t", id: "", partitions: topic().partitions, retention: rules.retention, cleanup: rules.cleanup)
+    present.config = rules.config
+    let change = SettingsChange(of: present, by: try options(new))
+    var facts = facts
+    if change.shorterAge(cluster: facts.cluster) == nil { facts.youngFrom = nil }
+    return change.losses(given: facts).map { $0.split(separator: " of the ")[0] }.joined(separator: ", ")
   }
 
-  @Test func `A tighter limit says how many records go`() {
-    #expect(
-      losses(topic(), TopicRetention(bytes: 10)) == [
-        "about 198 of the 200 records of topic t exceed 10 B per partition and will be deleted"
-      ])
-    #expect(
-      losses(topic(Self.day), Self.hour) == ["30 of the 200 records of topic t are older than 1h and will be deleted"])
-    #expect(
-      losses(topic(), Self.hour, youngFrom: nil) == [
-        "those of the 200 records of topic t that are older than 1h will be deleted"
-      ])
+  private static let examples: [(String, String, String, String)] = [
+    ("--retention-age 1d", "--retention-age 1h", "30", "up to 200"),
+    ("--retention-age 1h", "--retention-age 1d", "", ""),
+    ("", "-c retention.ms=-1", "", ""),
+    ("", "-c max.message.bytes=65536", "", ""),
+    ("", "--retention-bytes 10", "up to 198", "up to 198"),
+    // The records that are left may be larger than those that are gone.
+    ("", "--retention-bytes 1000", "up to 99", "up to 99"),
+    ("", "--retention-bytes 1500", "", ""),
+    ("--retention-age 1d", "--retention-age cluster", "up to 30", "up to 200"),
+    ("--retention-age 1m", "--retention-age cluster", "", "up to 200"),
+    ("--retention-bytes 5000", "--retention-bytes cluster", "", "up to 200"),
+    ("", "--cleanup compact --retention-age 1s", "up to 200", "up to 200"),
+    ("--cleanup compact", "--retention-bytes 1", "", ""),
+    ("--cleanup compact", "--cleanup delete", "up to 30", "up to 200"),
+    ("--cleanup compact --retention-age 1h", "--cleanup compact,delete", "up to 30", "up to 200"),
+    ("--cleanup compact --min-compaction-lag 1d", "--min-compaction-lag 0s", "up to 200", "up to 200"),
+    ("--cleanup compact", "--tombstone-age 1h", "up to 200", "up to 200"),
+    ("", "\(follow)=true", "up to 45", "up to 200"),
+    ("--retention-age 1h", "\(follow)=true", "up to 15", "up to 200"),
+    ("\(follow)=true", "--retention-age 1s --retention-bytes 1", "", ""),
+    ("\(follow)=true --retention-age 1m", "--retention-age cluster", "up to 45", "up to 200"),
+    ("\(follow)=true --retention-age 1h", "\(follow)=false", "30", "up to 200"),
+    ("\(follow)=true --retention-bytes 10", "\(follow)=default", "up to 30, up to 198", "up to 198, up to 200"),
+  ]
+
+  @Test(arguments: examples)
+  func `A change says how many records go, also to a caller who may ask the servers nothing`(
+    old: String, new: String, informed: String, uninformed: String
+  ) throws {
+    let facts = SettingsChange.Facts(cluster: Self.hour, youngFrom: [20, 60], unfinishedFrom: [5, 90])
+    #expect(try counts(from: old, to: new, facts) == informed)
+    #expect(try counts(from: old, to: new, SettingsChange.Facts()) == uninformed)
   }
 
-  @Test func `So does another policy, and a return to the cluster's retention`() {
-    #expect(losses(topic(Self.hour, .compact), Self.hour, .compactAndDelete).count == 1)
-    #expect(losses(topic(), Self.hour, .compact).map { $0.prefix(10) } == ["compaction"])
-    for before in [topic(Self.day), topic(TopicRetention(bytes: 5000)), topic(TopicRetention(), .compact)] {
-      #expect(losses(before, TopicRetention()).map { $0.prefix(13) } == ["the cluster's"])
-    }
-  }
-
-  @Test func `A change that deletes nothing says nothing`() {
-    #expect(losses(topic(), TopicRetention()) == [] && losses(topic(Self.hour), Self.day) == [])
-    #expect(losses(topic(), TopicRetention(bytes: 1000)) == [] && losses(topic(), Self.hour, youngFrom: [0, 0]) == [])
-    #expect(losses(topic(TopicRetention(), .compact), TopicRetention(bytes: 1), .compact) == [])
+  @Test func `The cluster's size may take any record of a topic that begins to share it`() throws {
+    let facts = SettingsChange.Facts(cluster: TopicRetention(bytes: 1))
+    #expect(try counts(from: "--retention-age 1d", to: "--retention-age cluster", facts) == "up to 200")
   }
 
   @Test func `Only a person is asked, and only when records go`() async throws {

@@ -103,12 +103,17 @@ struct TopicsAlterCommand: AsyncParsableCommand {
   func run() async throws {
     try await self.connection.withServers { servers in
       let leader = self.connection.leader(among: servers)
+      var stopsFollowing = false
       if let topic = try await leader({ try await $0.topics([self.name], at: $1) }).first {
+        let change = SettingsChange(of: topic, by: self.settings)
         try await Self.confirm(
-          await self.losses(of: topic, servers), of: topic.name, by: self.yes ? nil : Confirmation())
-        try await self.settings.applyKept(to: topic, by: leader)
+          await change.preview(by: leader, self.connection.configuration(servers)), of: topic.name,
+          by: self.yes ? nil : Confirmation())
+        // The change takes two calls. Between them, the old limits must not apply to unfinished jobs.
+        stopsFollowing = change.old.followsQueues && !change.new.followsQueues
+        if !stopsFollowing { try await self.settings.applyKept(to: topic, by: leader) }
       }
-      let topic = try await leader { client, seed in
+      var topic = try await leader { client, seed in
         // The request replaces all settings, and they may have changed while the question was open.
         let present = try await client.topics([self.name], at: seed).first
         if let present, self.partitions == nil, !self.settings.changesFields { return present }
@@ -117,6 +122,10 @@ struct TopicsAlterCommand: AsyncParsableCommand {
           self.name, partitions: self.partitions.map { Int($0) },
           retention: wanted?.retention,
           cleanup: wanted?.cleanup, from: present, at: seed)
+      }
+      if stopsFollowing {
+        try await self.settings.applyKept(to: topic, by: leader)
+        topic = try await leader { try await $0.topics([self.name], at: $1) }.first ?? topic
       }
       try Terminal.say(topic.sentence)
       SettingsChange.unusedSettings(of: topic).forEach(Terminal.complain)
@@ -131,23 +140,6 @@ struct TopicsAlterCommand: AsyncParsableCommand {
     losses.forEach(Terminal.complain)
     guard !losses.isEmpty, let confirmation, confirmation.isTerminal else { return }
     try await confirmation.ask(before: "change topic \(name)", word: name)
-  }
-
-  private func losses(of topic: TopicDescription, _ servers: ServerAccess) async -> [String] {
-    let (retention, cleanup) = self.settings.over(topic.retention, topic.cleanup)
-    let change = SettingsChange(of: topic, to: retention, cleanup.policy)
-    guard let age = change.shorterAge, topic.recordCount > 0 else { return change.losses(youngFrom: nil) }
-    let time = Date(timeIntervalSince1970: max(0, Date.now.timeIntervalSince1970 - age / .seconds(1)))
-    // The right to change a topic does not include the right to read it; the sentence then has no number.
-    let offsets = try? await ProgLogClient.withClient(self.connection.configuration(servers)) { client in
-      var offsets: [UInt64] = []
-      for (number, partition) in topic.partitions.enumerated() {
-        offsets.append(
-          partition.offsets.isEmpty ? 0 : try await client.offset(at: time, topic: topic.name, partition: number))
-      }
-      return offsets
-    }
-    return change.losses(youngFrom: offsets)
   }
 }
 

@@ -1,7 +1,9 @@
 // A topic's settings, by Kafka's names. Their values are text, so that 64-bit numbers stay exact.
 
-import { badge, button, h, redraw } from "./dom.js";
+import { call } from "./api.js";
+import { badge, button, field, h, input, notice, redraw, select } from "./dom.js";
 import * as format from "./format.js";
+import { formDialog } from "./forms.js";
 import { table } from "./table.js";
 
 const unlimited = ["-1", "9223372036854775807"];
@@ -32,4 +34,29 @@ export function settingsTable() {
     const rows = settings.filter((setting) => showsAll || setting.has_effect || setting.source === "topic");
     return [list(rows), rows.length < settings.length && h("div", null, button(`Show ${settings.length - rows.length} more without effect`, showAll))];
   };
+}
+
+/** Says how many records other settings would delete, and gives the command that applies them. */
+export function previewSettings(name) {
+  const flags = { age: "--retention-age", bytes: "--retention-bytes", cleanup: "--cleanup", follows: "--config=proglog.retention.follow.queues" };
+  const choices = (...values) => [["", "Unchanged"], ...values.map((value) => [value, value])];
+  formDialog(`Preview a change of ${name}`, {
+    label: "Preview",
+    fields: () => [
+      h("div", { class: "pair" },
+        field("Retention by age", input("age", { placeholder: "Unchanged", autofocus: true }), "Such as 7d, or cluster."),
+        field("Retention by size", input("bytes", { placeholder: "Unchanged" }), "Such as 10GiB, or cluster.")),
+      h("div", { class: "pair" },
+        field("Cleanup", select("cleanup", choices("delete", "compact", "compact,delete"))),
+        field("Follow queues", select("follows", choices("true", "false")))),
+    ],
+    async submit(values) {
+      const options = Object.entries(flags).filter(([key]) => values[key]).map(([key, flag]) => `${flag}=${values[key]}`);
+      if (options.length === 0) throw new Error("choose a setting to change");
+      const losses = await call("preview-settings", { name, options });
+      const notices = losses.map((loss) => notice("warn", format.sentence(loss)));
+      if (losses.length === 0) notices.push(notice("good", "This change deletes no record now."));
+      return [...notices, h("p", null, "To apply it, run ", h("code", null, `logctl topics alter ${name} ${options.join(" ")}`))];
+    },
+  });
 }

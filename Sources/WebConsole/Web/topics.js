@@ -9,7 +9,7 @@ import { mostFollowed, rate, rates, remember, samples } from "./history.js";
 import { plot, units } from "./plot.js";
 import { produceRecord } from "./produce.js";
 import { recordBrowser } from "./records.js";
-import { inWords, settingsTable } from "./settings.js";
+import { inWords, previewSettings, settingsTable } from "./settings.js";
 import { filterBox, filtered, table } from "./table.js";
 
 const noLimit = 2 ** 63; // Kafka's clients ask for no limit with the largest number
@@ -142,6 +142,7 @@ function details(name, known, signal) {
     section("Settings",
       shown(settings, (rows) => (rows.length > 0 ? allSettings(rows) : basicSettings(summary))),
       settings.error?.isDenial && basicSettings(summary),
+      name !== "log" && h("div", null, button("Preview a change", () => previewSettings(name))),
       h("small", null, "ID ", h("code", null, summary.id), summary.owner && ` · owned by ${format.visible(summary.owner)}`)),
     section("Partitions", partitions(all.map((row, partition) => ({ ...row, partition })))),
   ]);

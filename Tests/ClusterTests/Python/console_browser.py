@@ -500,6 +500,17 @@ class Console(unittest.TestCase):
         expect(dialog).to_contain_text("Produced to partition 0, offset 0")
         self.assertEqual(logctl("consume", "--topic", "made", "--print", "key"), "k\tgröße\n")
 
+        details = self.open(f"{admin}#/topics/made/details")
+        details.get_by_role("button", name="Preview a change").click()
+        details.get_by_label("Retention by age").fill("a week")
+        details.keyboard.press("Enter")
+        expect(details.get_by_role("dialog")).to_contain_text("'a week' is not a time")
+        details.get_by_label("Retention by age").fill("cluster")
+        details.get_by_label("Follow queues").select_option("true")
+        details.get_by_role("button", name="Preview", exact=True).click()
+        expect(details.get_by_role("dialog")).to_contain_text("up to 1 of the 1 record of topic made")
+        details.close()
+
         def lag():
             return json.loads(logctl("groups", "describe", "replay", "--format", "json"))["lag"]
 

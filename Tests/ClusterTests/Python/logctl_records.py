@@ -183,7 +183,8 @@ class Topics(unittest.TestCase):
         self.assertIn("2048", refusal("produce -t set", b"x" * 3000))
         logctl("produce -t set small")
         errors = attempt("topics alter set -c max.message.bytes=default -c retention.ms=default -c segment.ms=5")[1]
-        self.assertRegex(errors, "may delete.*\n.*segment.ms: Without effect")
+        # The cluster keeps records for a week, so the new one is not at risk.
+        self.assertRegex(errors, "^logctl: segment.ms: Without effect")
         self.assertEqual(own(), {"segment.ms": "5"})
         self.assertRegex(logctl("topics describe set --all"), r"(?s)as the cluster \(7d\).*\nretention.ms +604800000 \(7d\) +cluster")
         self.assertIn("as the cluster\n\nPARTITION", logctl("topics describe set"))
