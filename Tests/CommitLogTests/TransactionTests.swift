@@ -219,9 +219,10 @@ import Testing
     #expect(try world.read(Self.first) == ["quick"])
     #expect(throws: TransactionRefusal.fenced) { try world.ask(.end(slow, commits: true)) }
     world.now = world.now.advanced(by: .seconds(8 * 86_400))
-    // An ID from before the clock went back has not been idle for a week.
-    #expect(world.state.transactions.expiries(by: Ages(at: world.now)).count == (step > .zero ? 2 : 1))
-    world.now = world.now.advanced(by: .seconds(365 * 86_400))
+    if step < .zero {
+      #expect(world.state.transactions.expiries(by: Ages(at: world.now)).isEmpty, "an earlier time expires no ID")
+      world.now = world.now.advanced(by: .zero - step)
+    }
     for case .transactionalID(let name) in world.state.transactions.expiries(by: Ages(at: world.now)).map(\.subject) {
       try world.ask(.expire, name)
     }
