@@ -114,6 +114,19 @@ import Testing
     #expect(hours(node.ages.runningAge(of: node.writes[0].stamp)) == 7)
   }
 
+  @Test func `A follower that takes over from a leader whose clock was behind sees no downtime`() throws {
+    let node = Node([.restart(down: 240, error: -120), .write])
+    let now = node.clock.advanced(by: .seconds(120 * 3600))
+    var follower = Timekeeper(tail: LogTail(term: Term(1), newest: nil, latest: nil), time: now, uptime: .zero)
+    follower.appended(in: node.term, at: node.clock)
+    follower.appended(in: Term(9), at: now)
+    _ = follower.review(time: now, uptime: .zero, leading: Term(9), hold: nil) {
+      Timekeeper.Source(stored: nil, origins: node.state.termOrigins)
+    }
+    let ages = Ages(try #require(follower.history), now: now, quorum: QuorumTime(ofOnlyVoter: now))
+    #expect(ages.age(of: node.writes[0].stamp) == .zero && follower.needsStoring)
+  }
+
   @Test func `A leader that is ahead of the quorum counts only its running time`() {
     let node = Node([.write, .run(5), .restart(error: 720), .write, .run(2)])
     let quorum = QuorumTime(ofOnlyVoter: node.clock.advanced(by: .seconds(-720 * 3600)))

@@ -25,6 +25,8 @@ struct Timekeeper {
   private var tail: LogTail
   /// The tail before the first entry of the last term.
   private var earlierTail: LogTail
+  /// The uptimes at which this process received the last entries of the two tails, if it did.
+  private var received: (tail: Duration?, earlierTail: Duration?)
   private var lastReview: (time: Timestamp, uptime: Duration)
   /// The time to which this node last saw its clock jump ahead. The time before that is no downtime.
   private var lastJump = Timestamp.distantPast
@@ -38,7 +40,11 @@ struct Timekeeper {
 
   /// The log now ends with an entry of this term and time.
   mutating func appended(in term: Term, at time: Timestamp) {
-    if term != tail.term { earlierTail = tail }
+    if term != tail.term {
+      earlierTail = tail
+      received.earlierTail = received.tail
+    }
+    received.tail = lastReview.uptime
     tail = LogTail(term: term, newest: time, latest: max(time, tail.latest ?? time))
   }
 
@@ -93,10 +99,13 @@ struct Timekeeper {
     derived.catchUp(
       with: tail.term == leading ? earlierTail : tail, origins: source.origins, before: leading ?? Term(.max))
     let stepBack = Self.step(from: derived.end, to: min(time, derived.end))
-    let hasJumped = lastJump > derived.end.believable
+    // Whatever the last leader's clock said, only the time since its last entry arrived here can be downtime.
+    let arrival = (tail.term == leading ? received.earlierTail : received.tail).map { time.advanced(by: $0 - uptime) }
+    let downSince = max(lastJump, arrival ?? lastJump)
+    let hasJumped = downSince > derived.end.believable
     // The next leader can tell ordinary downtime from the log, and nothing else.
     let isUnusual = stepBack != nil || hasJumped || derived.isSetBack
-    if hasJumped { derived.step(to: lastJump, hold: hold) }
+    if hasJumped { derived.step(to: downSince, hold: hold) }
     derived.resume(at: time, hold: hold)
     history = derived
     guard let leading else { return nil }
