@@ -74,11 +74,13 @@ final class Housekeeper: Sendable {
       let start = status.retention.isHeld || known == nil ? first.start : policy.start(of: segments, ages: ages)
       replica.noteCommitted()
       let views = replica.state.views
-      self.removeLeftovers(from: first, wantedStart: start, views, isFull: replica.state.disk.isFull)
+      let limit = self.removeLeftovers(from: first, wantedStart: start, views, isFull: replica.state.disk.isFull)
+      guard let rule = policy.rule(for: segments, ages: ages) else { return }
+      if let limit, case let kept = max(first.start.nextOffset, views.proposed.start), kept < limit {
+        replica.record([Deletion(.records(.log, kept..<limit), by: rule)])
+      }
       // The leader decides for all; with topics it does so as it merges. If this is not committed, the next check proposes it again.
-      if status.mayDelete, views.proposed.clusterVersion == .log, start.nextOffset > views.proposed.start,
-        let rule = policy.rule(for: segments, ages: ages)
-      {
+      if status.mayDelete, views.proposed.clusterVersion == .log, start.nextOffset > views.proposed.start {
         replica.proposeRetention(of: views.proposed.start..<start.nextOffset, by: rule)
       }
     }
@@ -91,20 +93,24 @@ final class Housekeeper: Sendable {
   /// - Parameters:
   ///   - first: the log's oldest segment.
   ///   - wantedStart: where the policy wants the log to start.
-  private func removeLeftovers(from first: SegmentSummary, wantedStart: LogEnd, _ views: StateViews, isFull: Bool) {
+  /// - Returns: The offset before which it removes segments, if it does.
+  private func removeLeftovers(
+    from first: SegmentSummary, wantedStart: LogEnd, _ views: StateViews, isFull: Bool
+  ) -> Offset? {
     let (end, agreed) = (views.end, views.proposed.start)
     if views.committed.hasTopics || views.proposed.logStart.hasTopics {
       // Merges remove what was agreed. The policy speaks for `log` alone; with other topics the leader keeps space free instead.
       guard isFull, let derived = views.proposed.state, derived.topics.isUnused, derived.manifest.pending == nil else {
-        return
+        return nil
       }
     }
     let limit = min(isFull ? max(wantedStart.nextOffset, agreed) : agreed, end.nextOffset)
     // A segment without records is not worth the work for its own sake.
     guard first.start != first.end, first.end.lastIndex <= end.lastIndex, first.end.nextOffset <= limit,
       first.start.nextOffset < limit
-    else { return }
+    else { return nil }
     remove(before: limit, committed: end.lastIndex)
+    return limit
   }
 
   private func count(_ segments: [SegmentSummary], from start: LogEnd) {
