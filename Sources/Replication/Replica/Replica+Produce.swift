@@ -146,6 +146,8 @@ extension Replica {
     state.steps.isProposalScheduled = true
     eventLoop.assumeIsolated().execute {
       state.steps.isProposalScheduled = false
+      // The first records after a machine has slept must not get the time from before.
+      if self.clock.hasStepped { self.reviewClock() }
       self.proposeTurn()
     }
   }

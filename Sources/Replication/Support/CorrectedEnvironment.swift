@@ -8,7 +8,7 @@ import Synchronization
 /// An environment whose wall clock yields to a quorum of the other voters. A leader with a wrong clock would otherwise stamp records,
 /// holds and backups with times that the next leader acts on.
 ///
-/// It takes a step only in ``accept(_:)``, so that the history has the step before any entry has the new time.
+/// It takes a step only in ``accept(_:)``, so that no entry with the new time is proposed before the step is.
 final class CorrectedEnvironment: NodeEnvironment {
   private static let toleranceMicroseconds = Int64(QuorumTime.tolerance / .microseconds(1))
   private static let stepMicroseconds = Int64(ClockHistory.tolerance / .microseconds(1))
@@ -36,11 +36,17 @@ final class CorrectedEnvironment: NodeEnvironment {
 
   func accept(_ time: Timestamp) { origin.store(time.microseconds - uptime, ordering: .relaxed) }
 
-  var time: Timestamp {
+  var time: Timestamp { reading.time }
+
+  /// Whether the clock has taken a step that is not accepted yet.
+  var hasStepped: Bool { reading.hasStepped }
+
+  private var reading: (time: Timestamp, hasStepped: Bool) {
     let uptime = uptime
     let time = corrected(machine.time, uptime: uptime)
     let expected = origin.load(ordering: .relaxed) + uptime
-    return (time.microseconds &- expected).magnitude <= Self.stepMicroseconds ? time : Timestamp(microseconds: expected)
+    let hasStepped = (time.microseconds &- expected).magnitude > Self.stepMicroseconds
+    return (hasStepped ? Timestamp(microseconds: expected) : time, hasStepped)
   }
 
   func corrected(_ clock: Timestamp) -> Timestamp { corrected(clock, uptime: uptime) }
