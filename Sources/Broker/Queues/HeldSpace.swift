@@ -1,4 +1,5 @@
 import CommitLog
+import GroupProtocols
 import LogFormat
 package import NIOCore
 import ReplicaInterface
@@ -26,20 +27,49 @@ package struct HeldSpace: Sendable {
     return all.prefix(maximumWarnings).filter { $0.bytes > largest / negligibleRatio }
   }
 
-  var problem: String {
+  /// - Parameter namingGroups: False for a reader who may only be allowed to see the queue.
+  func problem(namingGroups: Bool) -> String {
     let size = bytes < 10 << 20 ? "\(bytes >> 10) KiB" : "\(bytes >> 20) MiB"
     return "about \(size) of finished jobs cannot be deleted from partition \(name.index) of topic \"\(name.topic)\", "
-      + "and will fill the disk, because \(cause)"
+      + "and will fill the disk, because \(cause(namingGroups: namingGroups))"
   }
 
-  private var cause: String {
-    let cause = "queue \(queue.debugDescription) has not finished the job at offset \(jobs.offset)"
-    guard let state = jobs.state else { return "\(cause): start or add workers, or delete the queue" }
-    guard state.deliveries == 0, state.backoffMilliseconds > 0 else {
-      return "\(cause): see it with 'logctl queues jobs', and have a worker accept or reject it"
+  private func cause(namingGroups: Bool) -> String {
+    let subject = "queue \(queue.debugDescription)"
+    let offset = jobs.first.offset
+    switch jobs.first.reason {
+    case .unfinished: return "\(subject) has not finished the job at offset \(offset)\(remedyForUnfinished)"
+    case .deadLetter:
+      return "the job at offset \(offset) is a dead letter of \(subject): "
+        + "send it back with 'logctl queues redrive', or trim the dead-letter topic"
+    case .unread(let group):
+      let reader = namingGroups ? "group \(group.debugDescription)" : "a group that 'logctl cluster status' names"
+      return "\(reader) has not read offset \(offset): start its consumers, or delete the group"
+    case .skipped(_, let end):
+      return "\(subject) has skipped records from offset \(offset): "
+        + "reset the queue to run them, or delete them with \(trim(before: end))"
+    case .notSentBack:
+      return "\(subject) has not sent back the letter at offset \(offset): "
+        + "redrive the letter's own queue, or delete it with \(trim(before: offset.advanced(by: 1)))"
+    case .unreviewed: return "the leader has yet to read the dead letters of \(subject): see its log"
+    case .mayNotDelete:
+      return "\(subject) may not delete there: "
+        + "have a user who may trim the topic run 'logctl queues alter --delete-finished' on the queue"
     }
-    return "\(cause), which waits for its time: produce it again to a separate queue for distant jobs, then run "
-      + "'logctl topics trim \(name.topic) --partition \(name.index) --before \(jobs.offset.advanced(by: 1))'"
+  }
+
+  private var remedyForUnfinished: String {
+    if queue.hasSuffix(GroupSettings.redriveQueue(of: "")) { return ": run 'logctl queues redrive' for its queue" }
+    guard let state = jobs.state else { return ": start or add workers, or delete the queue" }
+    guard state.deliveries == 0, state.backoffMilliseconds > 0 else {
+      return ": see it with 'logctl queues jobs', and have a worker finish it"
+    }
+    return ", which waits for its time: produce it again to a separate queue for distant jobs, then run "
+      + trim(before: jobs.first.offset.advanced(by: 1))
+  }
+
+  private func trim(before end: Offset) -> String {
+    "'logctl topics trim \(name.topic) --partition \(name.index) --before \(end)'"
   }
 }
 

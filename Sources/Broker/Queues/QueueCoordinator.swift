@@ -201,7 +201,8 @@ final class QueueCoordinator {
     for space in heldSpace where !known.contains(space.jobs.partition) {
       guard queue(space.queue)?.heldSpaceThrottle.admit(at: log.environment.now) != nil else { continue }
       logger.warning(
-        "finished jobs are filling the disk", metadata: ["queue": "\(space.queue)", "why": "\(space.problem)"])
+        "finished jobs are filling the disk",
+        metadata: ["queue": "\(space.queue)", "why": "\(space.problem(namingGroups: true))"])
     }
     return heldSpace
   }

@@ -32,7 +32,7 @@ package struct QueueReport: Sendable {
     var heldSpace: HeldSpace?
 
     /// The reason why the partition is blocked, or else a warning that it fills the disk.
-    package var problem: String? { activity.problem ?? heldSpace?.problem }
+    package var problem: String? { activity.problem ?? heldSpace?.problem(namingGroups: false) }
 
     /// The records that wait for a worker, their delay or their key.
     package var waiting: Int { max(0, unfinished - activity.locked - activity.inBackoff - activity.retired) }

@@ -4,10 +4,11 @@ package import ReplicatedState
 /// Finished jobs that stay on the disk, because a partition can only lose records from its start.
 package struct HeldJobs: Sendable {
   package var partition: PartitionNumber
-  /// The queue that keeps the start from moving, and the record at which it does.
+  /// The record that keeps the start from moving.
+  package var first: KeptJob
+  /// The queue that keeps it. If a consumer group does, this is the first of the topic's queues.
   package var queue: String
-  package var offset: Offset
-  /// It is nil unless the queue has begun with that job.
+  /// The state of the queue's first unfinished job, if it has begun with one.
   package var state: UnfinishedRange.State?
   /// An estimate, which takes neighboring jobs to be of one size.
   package var bytes: UInt64
@@ -17,23 +18,32 @@ extension LogSurvey {
   /// Returns the held jobs of the topics that follow their queues, the largest first. A job counts once any queue has
   /// finished it, so that a forgotten second queue is found too.
   package func heldJobs(now: Timestamp) -> [HeldJobs] {
-    var queues: [PartitionNumber: [(name: String, progress: QueueProgress)]] = [:]
+    var queues: [PartitionNumber: [String: QueueProgress]] = [:]
     for (name, group) in state.queues.groups {
-      for (number, progress) in group.partitions { queues[number, default: []].append((name.text, progress)) }
+      for (number, progress) in group.partitions { queues[number, default: [:]][name.text] = progress }
     }
+    let kept = state.firstKeptJobs
     var held: [HeldJobs] = []
-    for (number, history) in PartitionHistories(self) where history.settings.followsQueues {
-      guard let all = queues[number],
-        let last = all.min(by: { ($0.progress.start, $0.name) < ($1.progress.start, $1.name) })
-      else { continue }
-      let offset = max(last.progress.start, history.start)
-      let bytes = all.map { history.bytes(finishedIn: $0.progress, from: offset, now: now) }.max() ?? 0
-      held.append(
-        HeldJobs(
-          partition: number, queue: last.name, offset: offset, state: last.progress.unfinished.first?.state,
-          bytes: bytes))
+    for (number, history) in PartitionHistories(self) {
+      guard let first = kept[number], let all = queues[number], let queue = first.reason.queue ?? all.keys.min() else {
+        continue
+      }
+      let bytes = all.values.map { history.bytes(finishedIn: $0, from: first.offset, now: now) }.max() ?? 0
+      let state = all[queue]?.unfinished.first(from: first.offset)?.state
+      held.append(HeldJobs(partition: number, first: first, queue: queue, state: state, bytes: bytes))
     }
     return held.sorted { ($1.bytes, $0.partition) < ($0.bytes, $1.partition) }
+  }
+}
+
+extension KeptJob.Reason {
+  fileprivate var queue: String? {
+    switch self {
+    case .unfinished(let queue), .deadLetter(let queue), .skipped(let queue, _), .notSentBack(let queue),
+      .unreviewed(let queue), .mayNotDelete(let queue):
+      queue
+    case .unread: nil
+    }
   }
 }
 

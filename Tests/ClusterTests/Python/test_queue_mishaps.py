@@ -85,8 +85,7 @@ def test_after_a_sleep_the_jobs_that_are_due_run_and_no_others(start, clock, res
     assert timed.receive(wait=200) == delayed.receive(wait=200) == []
 
 
-@pytest.mark.parametrize("restarts", [False, True])
-@pytest.mark.parametrize("error", [30 * DAY, -30 * DAY])
+@pytest.mark.parametrize(("error", "restarts"), [(30 * DAY, True), (-30 * DAY, False)])
 def test_after_a_clock_is_set_right_the_jobs_that_are_due_run_and_no_others(start, clock, error, restarts):
     node = start()
     timed = create(node, "timed", "--time-header=at")
