@@ -21,6 +21,8 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var quorumTime: QuorumTime? { get }
   /// It is nil until this node knows its log and the clocks of a quorum.
   var ages: Ages? { get }
+  /// The machine's own wall clock, which the other members' clocks do not correct.
+  var machineTime: Timestamp { get }
   var dataDirectory: String { get }
 
   /// Runs `action` once this node follows a leader or leads.

@@ -22,6 +22,8 @@ private final class Leader {
   var freeRecords = Int.max
   /// The wall clock is ahead of the monotonic one by so many milliseconds.
   var clockError: Int64 = 0
+  /// The part of that error which comes from the other members' clocks, and not from the machine's.
+  var correction: Int64 = 0
   var knowsTime = true
   var history: ClockHistory?
   private var milliseconds: Int64 = 0
@@ -30,7 +32,9 @@ private final class Leader {
     let written = Dictionary(uniqueKeysWithValues: settings.map { ($0.key.rawValue, $0.value) })
     core = SharePartition(
       table, settings: GroupSettings(written),
-      clock: QueueClock(now: .uptimeNanoseconds(0), time: nil, appendTime: Timestamp(milliseconds: 0), ages: nil))
+      clock: QueueClock(
+        now: .uptimeNanoseconds(0), time: nil, appendTime: Timestamp(milliseconds: 0),
+        machineTime: Timestamp(milliseconds: 0), ages: nil))
   }
 
   var now: NIODeadline { .uptimeNanoseconds(0) + .milliseconds(milliseconds) }
@@ -38,7 +42,9 @@ private final class Leader {
 
   var clock: QueueClock {
     let ages = history.map { Ages($0, now: time, quorum: QuorumTime(ofOnlyVoter: time)) }
-    return QueueClock(now: now, time: knowsTime ? time : nil, appendTime: time, ages: knowsTime ? ages : nil)
+    return QueueClock(
+      now: now, time: knowsTime ? time : nil, appendTime: time,
+      machineTime: time.advanced(by: .milliseconds(-correction)), ages: knowsTime ? ages : nil)
   }
 
   func write(_ transitions: [SharePartition.Transition]) {
@@ -399,6 +405,17 @@ struct SharePartitionTests {
     if isOld { leader.history?.resume(at: leader.time, hold: nil) }
     leader.failOver()
     #expect(leader.receive() == expected)
+  }
+
+  @Test func aLeaderThatLearnsThatItIsBehindEndsNoBackoffEarly() {
+    let leader = Leader()
+    leader.layout.times = [(Offset(1), .at(Timestamp(milliseconds: hour)))]
+    leader.receive()
+    leader.acknowledge(0..<1, .release(delayMilliseconds: 1000))
+    leader.clockError = 2 * hour
+    leader.correction = 2 * hour
+    leader.wait(999)
+    #expect(leader.receive() == "1..<2#1")
   }
 
   @Test func aRefusedWriteChangesNothing() {

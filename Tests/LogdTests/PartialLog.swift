@@ -28,6 +28,7 @@ extension PartialLog {
   }
 
   var environment: any NodeEnvironment { SystemEnvironment(eventLoop: eventLoop, readers: .singleton) }
+  var machineTime: Timestamp { .now }
   var quorumTime: QuorumTime? { QuorumTime(ofOnlyVoter: .now) }
   var ages: Ages? { Ages(at: .now) }
   var batchLimits: ProducerBatch.Limits { .init(maximumRecordBytes: 1, maximumBatchBytes: 1) }

@@ -4,6 +4,8 @@ import ReplicaInterface
 
 extension ReplicatedLog {
   var queueClock: QueueClock {
-    QueueClock(now: environment.now, time: quorumTime?.timestamp, appendTime: environment.time, ages: ages)
+    QueueClock(
+      now: environment.now, time: quorumTime?.timestamp, appendTime: environment.time, machineTime: machineTime,
+      ages: ages)
   }
 }

@@ -11,6 +11,8 @@ struct Backoffs: Sendable {
     var deadline: NIODeadline
     /// By this time, this leader alone has waited for the whole length.
     var latestDeadline: NIODeadline
+    /// Whether this leader has timed the wait from its start, so that only a sleep can make the deadline wrong.
+    var isTimedHere: Bool
 
     static func < (left: Self, right: Self) -> Bool { left.deadline < right.deadline }
   }
@@ -48,9 +50,9 @@ struct Backoffs: Sendable {
   }
 
   /// Computes the deadlines anew after a step of the wall clock.
-  mutating func reschedule(at now: NIODeadline, rest: (UnfinishedRange.State) -> TimeAmount) {
+  mutating func reschedule(at now: NIODeadline, mayHaveSlept: Bool, rest: (UnfinishedRange.State) -> TimeAmount) {
     var all = heap.unordered
-    for index in all.indices {
+    for index in all.indices where mayHaveSlept || !all[index].isTimedHere {
       all[index].deadline = min(all[index].latestDeadline, now + rest(all[index].range.state))
     }
     heap = Heap(all)

@@ -15,12 +15,14 @@ package struct QueueClock: Sendable {
   package let time: Timestamp?
   /// The time that entries get. It is later than ``time`` if the leader's clock is ahead of a quorum's.
   let appendTime: Timestamp
+  private let machineTime: Timestamp
   let ages: Ages?
 
-  package init(now: NIODeadline, time: Timestamp?, appendTime: Timestamp, ages: Ages?) {
+  package init(now: NIODeadline, time: Timestamp?, appendTime: Timestamp, machineTime: Timestamp, ages: Ages?) {
     self.now = now
     self.time = time
     self.appendTime = appendTime
+    self.machineTime = machineTime
     self.ages = ages
   }
 
@@ -33,7 +35,16 @@ package struct QueueClock: Sendable {
   package func hasStepped(since earlier: QueueClock) -> Bool {
     guard let time else { return false }
     guard let before = earlier.time, ages == nil || earlier.ages != nil else { return true }
-    let expected = before.advanced(by: Duration(now - earlier.now))
+    return Self.isStep(from: before, to: time, in: now - earlier.now)
+  }
+
+  /// Whether this machine's clock has stepped. If not, it has not slept, and its monotonic clock has missed no time.
+  func mayHaveSlept(since earlier: QueueClock) -> Bool {
+    Self.isStep(from: earlier.machineTime, to: machineTime, in: now - earlier.now)
+  }
+
+  private static func isStep(from before: Timestamp, to time: Timestamp, in interval: TimeAmount) -> Bool {
+    let expected = before.advanced(by: Duration(interval))
     return max(time, expected) > min(time, expected).advanced(by: Self.leastStep)
   }
 

@@ -96,8 +96,11 @@ package struct SharePartition: Sendable {
   package mutating func setClock(_ reading: QueueClock) {
     clock = reading
     guard reading.hasStepped(since: scheduledBy) else { return }
+    let mayHaveSlept = reading.mayHaveSlept(since: scheduledBy)
     scheduledBy = reading
-    backoffs.reschedule(at: reading.now) { [settings] in reading.rest(ofBackoff: $0, settings) }
+    backoffs.reschedule(at: reading.now, mayHaveSlept: mayHaveSlept) { [settings] in
+      reading.rest(ofBackoff: $0, settings)
+    }
     dateInheritedLocks()
   }
 
@@ -144,7 +147,9 @@ package struct SharePartition: Sendable {
         stopWaiting(forKeysOf: offsets)
         let backoff = TimeAmount.milliseconds(Int64(state.backoffMilliseconds))
         state.backoffStart = clock.appendTime.advanced(by: Duration(now - clock.now))
-        enqueue(UnfinishedRange(offsets, state), until: backoff > .zero ? now + backoff : nil)
+        // A wait that follows no delivery is for the record's own time, which only the wall clock can tell.
+        let isRetry = if case .lock = transition.origin { true } else { false }
+        enqueue(UnfinishedRange(offsets, state), until: backoff > .zero ? now + backoff : nil, isTimedHere: isRetry)
       }
     }
   }
@@ -205,13 +210,15 @@ package struct SharePartition: Sendable {
   }
 
   private mutating func enqueue(
-    _ range: UnfinishedRange, until deadline: NIODeadline? = nil, atLatest latest: NIODeadline? = nil
+    _ range: UnfinishedRange, until deadline: NIODeadline? = nil, atLatest latest: NIODeadline? = nil,
+    isTimedHere: Bool = false
   ) {
     let deliveries = range.state.deliveries
     let retirement = range.state.retirement ?? (deliveries >= settings.deliveryLimit ? .deliveryLimit : nil)
     let undated = UnfinishedRange(range.offsets, .init(deliveries: deliveries, retirement: retirement))
     if retirement != nil { return retired.insert(undated) }
     guard let deadline else { return ready.insert(undated) }
-    backoffs.insert(.init(range: range, deadline: deadline, latestDeadline: latest ?? deadline))
+    backoffs.insert(
+      .init(range: range, deadline: deadline, latestDeadline: latest ?? deadline, isTimedHere: isTimedHere))
   }
 }

@@ -25,6 +25,8 @@ extension Replica {
 
   var uptime: Duration { .nanoseconds(environment.now.uptimeNanoseconds) }
 
+  package var machineTime: Timestamp { clock.machine.time }
+
   package var quorumTime: QuorumTime? {
     if PlantedNodeFault.ownClockDecides.isPlanted { return QuorumTime(ofOnlyVoter: clock.machine.time) }
     return state.clocks.members.quorumTime(own: clock.machine.time, uptime: uptime)?.aligned(with: environment.time)
