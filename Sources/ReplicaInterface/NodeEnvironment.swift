@@ -12,6 +12,10 @@ package protocol NodeEnvironment: AnyObject, Sendable {
   /// The monotonic clock of `eventLoop`. From any thread.
   var now: NIODeadline { get }
 
+  /// The part of ``now`` that a simulation has skipped, and zero in a real node. Raft does not count it, because no
+  /// heartbeats were sent meanwhile.
+  var skippedTime: TimeAmount { get }
+
   /// The wall clock. From any thread.
   var time: Timestamp { get }
 
@@ -39,6 +43,8 @@ package protocol NodeEnvironment: AnyObject, Sendable {
 }
 
 extension NodeEnvironment {
+  package var skippedTime: TimeAmount { .zero }
+
   package func sleep(for duration: Duration) async throws { try await sleep(until: now + TimeAmount(duration)) }
 
   package func randomTopicID() -> TopicID { TopicID(high: random(), low: random()) }

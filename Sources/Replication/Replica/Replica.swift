@@ -163,7 +163,7 @@ package final class Replica: Sendable {
     state.steps.timerAt = deadline
     // A callback costs less than a task with its promise. Scheduling fails only if the event loop has been shut down.
     state.steps.timer = try? eventLoop.scheduleCallback(
-      at: .uptimeNanoseconds(deadline.nanoseconds), handler: TimerHandler(replica: self))
+      at: .uptimeNanoseconds(deadline.nanoseconds) + environment.skippedTime, handler: TimerHandler(replica: self))
   }
 
   private struct TimerHandler: NIOScheduledCallbackHandler, Sendable {
@@ -231,6 +231,7 @@ extension Replica.Configuration {
 
 extension Moment {
   fileprivate init(_ environment: any NodeEnvironment) {
-    self.init(instant: Instant(nanoseconds: environment.now.uptimeNanoseconds), time: environment.time)
+    let now = environment.now - environment.skippedTime
+    self.init(instant: Instant(nanoseconds: now.uptimeNanoseconds), time: environment.time)
   }
 }

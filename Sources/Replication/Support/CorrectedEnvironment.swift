@@ -59,6 +59,7 @@ final class CorrectedEnvironment: NodeEnvironment {
   }
 
   var now: NIODeadline { machine.now }
+  var skippedTime: TimeAmount { machine.skippedTime }
   func random() -> UInt64 { machine.random() }
   func sleep(until deadline: NIODeadline) async throws { try await machine.sleep(until: deadline) }
   func exit(restarting: Bool) -> Never { machine.exit(restarting: restarting) }
