@@ -115,7 +115,7 @@ test-monitoring: deps ## Run Prometheus on a cluster until each alert about grou
 scale: ## Measure the operator with RESOURCES ProgLogs (default 1000) at rest for SECONDS (default 600), and after a 410
 	@hack/scale $(or $(RESOURCES),1000) $(or $(SECONDS),600)
 
-simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, node, queues, merge, gossip or operator; SEEDS=N; FIRST=N; MINUTES=N
+simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, node, queues, retention, merge, gossip or operator; SEEDS=N; FIRST=N; MINUTES=N
 ifeq ($(WHAT),operator)
 	$(if $(MINUTES),$(error WHAT=operator takes SEEDS=N, and no MINUTES))
 	PROGLOG_TRACES=1 swift build -c release -Xswiftc -enable-testing --scratch-path .build/traces --product OperatorTraces

@@ -25,6 +25,7 @@ PROGRAMS = ".build/release"
 SIMULATIONS = {
     "node": ["node"],
     "queues": ["node", "--queues"],
+    "retention": ["retention"],
     "log": ["log"],
     "cluster": ["cluster"],
     "merge": ["merge"],

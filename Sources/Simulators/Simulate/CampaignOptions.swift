@@ -7,7 +7,9 @@ struct CampaignOptions: ParsableArguments {
   /// A year. Much larger values would overflow a duration.
   private static let maximumMinutes = 525_600.0
 
-  @Option(help: "Seeds to run. Without this or --minutes, node and merge run 1000, and the others until interrupted.")
+  @Option(
+    help:
+      "Seeds to run. Without this or --minutes, node, retention and merge run 1000, and the others until interrupted.")
   var seeds: UInt64?
 
   @Option(help: "The first seed. The default is a random one, which is printed.")

@@ -5,7 +5,6 @@ import NodeSimulation
 import PlantedFaults
 import Raft
 import SimulatorCore
-import TestSupport
 
 /// `simulate node`
 struct NodeCommand: AsyncParsableCommand {
@@ -18,8 +17,6 @@ struct NodeCommand: AsyncParsableCommand {
       """)
   private static let seedsPerWorker: UInt64 = 250
   private static let defaultSeeds: UInt64 = 1000
-  /// Some minutes in a debug build.
-  private static let workerTimeLimit = Duration.seconds(1200)
 
   @OptionGroup
   var options: CampaignOptions
@@ -82,19 +79,23 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    if let seed { return try replay(seed) }
-    if worker { return work() }
+    if let seed { return try campaign.replay(seed) }
+    if worker { return campaign.work(options) }
     try await options.run(defaultSeeds: Self.defaultSeeds) { try await runCampaign($0) }
   }
 
+  private var campaign: NodeCampaign {
+    NodeCampaign(
+      command: "node", runArguments: runArguments, processes: processes, seedsPerWorker: Self.seedsPerWorker,
+      keepGoing: keepGoing
+    ) { try run(seed: $0, transcript: $1) }
+  }
+
   private func runCampaign(_ supply: SeedSupply) async throws {
-    let tally = try await runWorkers(supply)
+    let tally = try await campaign.runWorkers(supply)
     print(tally.report)
     if try !plan(seed: 0).runsQueue { print(tally.pairs.report) }
-    for (seed, text) in tally.failures.sorted(by: { $0.seed < $1.seed }) {
-      let command = [CommandLine.arguments[0], "node", "--seed", "\(seed)"] + runArguments.map(\.quoted)
-      print("FAILED: \(text)\nreplay with: \(command.joined(separator: " "))")
-    }
+    campaign.printFailures(of: tally)
     if !tally.failures.isEmpty { throw ExitCode.failure }
   }
 
@@ -134,68 +135,6 @@ struct NodeCommand: AsyncParsableCommand {
     #else
     try World.run(plan(seed: seed), transcript: transcript)
     #endif
-  }
-
-  private func replay(_ seed: UInt64) throws {
-    do {
-      let outcome = try run(seed: seed, transcript: Transcript(prints: true))
-      var tally = NodeTally()
-      tally.add(NodeTally.lines(for: outcome))
-      print("\nseed \(seed): fingerprint \(String(outcome.fingerprint, radix: 16))\n\(tally.report)")
-    } catch {
-      print("\nFAILED: \(error)")
-      throw ExitCode.failure
-    }
-  }
-
-  private func work() {
-    let supply = SeedSupply(first: options.first ?? 0, count: options.seeds, duration: nil)
-    while let seed = supply.next() {
-      print("begin \(seed)")
-      // The parent must know the seed if this process ends in it.
-      fflush(nil)
-      do { print(NodeTally.lines(for: try run(seed: seed))) } catch {
-        print("failed \(error)")
-        if !keepGoing { return }
-      }
-    }
-  }
-
-  private func runWorkers(_ supply: SeedSupply) async throws -> NodeTally {
-    var tally = NodeTally()
-    try await withThrowingTaskGroup(of: String.self) { workers in
-      func startWorker() {
-        guard keepGoing || tally.failures.isEmpty,
-          let part = supply.nextBatch(atMost: Self.seedsPerWorker, workers: processes)
-        else { return }
-        workers.addTask { try await output(of: part) }
-      }
-      for _ in 0..<processes { startWorker() }
-      while let output = try await workers.next() {
-        let known = tally.failures.count
-        tally.add(output)
-        let failed = tally.failures[known...].map { " (\($0.seed))" }.joined()
-        print("\(tally.passed) seeds passed, \(tally.failures.count) failed\(failed)")
-        fflush(nil)
-        startWorker()
-      }
-    }
-    return tally
-  }
-
-  /// The workers' output for these seeds, with a failure for each seed that ends its process.
-  private func output(of seeds: Range<UInt64>) async throws -> String {
-    let arguments = ["node", "--worker", "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
-    let (status, output, errors) = try await TestSupport.run(
-      "/proc/self/exe", arguments + runArguments + (keepGoing ? ["--keep-going"] : []),
-      environment: ["SWIFT_BACKTRACE": "enable=no"], within: Self.workerTimeLimit)
-    guard status != 0 else { return output }
-    var tally = NodeTally()
-    tally.add(output)
-    let seed = tally.current ?? seeds.lowerBound
-    let reason = errors.split(separator: "\n").first.map(String.init) ?? "the process ended with status \(status)"
-    let rest = keepGoing && seed + 1 < seeds.upperBound ? try await self.output(of: seed + 1..<seeds.upperBound) : ""
-    return "\(output)\nbegin \(seed)\nfailed seed \(seed): \(reason)\n\(rest)"
   }
 }
 

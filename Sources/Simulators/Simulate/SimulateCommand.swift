@@ -11,7 +11,7 @@ struct SimulateCommand: AsyncParsableCommand {
     abstract: "Runs parts of ProgLog in a simulated world, each seed another course of events.",
     subcommands: [
       LogCommand.self, ClusterCommand.self, ClusterWorkerCommand.self, GossipCommand.self, MergeCommand.self,
-      NodeCommand.self,
+      NodeCommand.self, RetentionCommand.self,
     ])
 }
 

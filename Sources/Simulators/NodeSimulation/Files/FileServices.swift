@@ -6,7 +6,11 @@ import Replication
 final class FileServices: @unchecked Sendable {  // Its tasks run on the scheduler's one thread.
   let cluster: Cluster
   let network: FileNetwork
-  let settings: FileSettings
+  /// A change holds for each node from its next start.
+  var settings: FileSettings
+  /// The space that other processes have taken on each disk.
+  var foreignBytes = 0
+  var longestStoreDelayMicroseconds: UInt64 = 20_000
   /// nil: this run has no archive.
   let store: SimulatedStore?
   /// Told of a small file for which a disk has no space.
@@ -25,13 +29,16 @@ final class FileServices: @unchecked Sendable {  // Its tasks run on the schedul
     let files = NodeFiles(
       server.replica, settings: settings, retention: cluster.settings.retention(of: node.host),
       retentionInterval: Duration(cluster.settings.retentionInterval),
-      environment: SimulatedFileEnvironment(process: process) { [self] in onNoSpace($0) },
+      environment: SimulatedFileEnvironment(
+        process: process, foreignBytes: { [self] in foreignBytes }, onNoSpace: { [self] in onNoSpace($0) }),
       members: network.client(of: process, at: node.host),
       logger: server.logger)
     network.serve(files, of: process, at: node.host)
     run(on: server, until: .beforeHandOver) { await files.run(until: $0) }
     guard let store else { return }
-    let connection = StoreConnection(store: store, process: process) { [self] in
+    let connection = StoreConnection(
+      store: store, process: process, longestDelayMicroseconds: longestStoreDelayMicroseconds
+    ) { [self] in
       cluster.recorder.fail("an object never changes", $0)
     } onDelete: { [self] in
       TierChecker(cluster: cluster).deletes($0)

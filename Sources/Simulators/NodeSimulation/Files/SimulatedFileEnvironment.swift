@@ -7,10 +7,15 @@ import SimulatorCore
 /// The disk of a simulated process, as its merges and its retention note use it.
 struct SimulatedFileEnvironment: FileEnvironment {
   let process: SimulatedProcess
+  /// Returns the space that other processes have taken.
+  let foreignBytes: @Sendable () -> Int
   /// Told of a small file for which the disk has no space.
   let onNoSpace: @Sendable ([UInt8]) -> Void
 
-  var volume: (free: UInt64, all: UInt64)? { process.disk.volume }
+  var volume: (free: UInt64, all: UInt64)? {
+    let (free, all) = process.disk.volume
+    return (free - min(free, UInt64(foreignBytes())), all)
+  }
 
   func runBlocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) -> EventLoopFuture<Value> {
     process.runBlocking(work)

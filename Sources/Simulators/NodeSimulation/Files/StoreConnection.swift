@@ -7,10 +7,9 @@ import SimulatorCore
 
 /// The object store as one process reaches it: requests and answers take time, and those of a dead process have no effect.
 struct StoreConnection: ObjectStore {
-  private static let longestDelayMicroseconds: UInt64 = 20_000
-
   let store: SimulatedStore
   let process: SimulatedProcess
+  let longestDelayMicroseconds: UInt64
   /// Runs when an object was to get another content.
   let onOverwrite: @Sendable (String) -> Void
   let onDelete: @Sendable (String) -> Void
@@ -50,6 +49,6 @@ struct StoreConnection: ObjectStore {
   }
 
   private func travel() async throws {
-    try await process.sleep(for: .microseconds(process.random() % Self.longestDelayMicroseconds))
+    try await process.sleep(for: .microseconds(process.random() % longestDelayMicroseconds))
   }
 }

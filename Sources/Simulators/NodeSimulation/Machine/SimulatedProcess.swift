@@ -22,14 +22,14 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
   }
 
   /// 2026-01-01, in microseconds.
-  private static let wallClockAtZero: Int64 = 1_767_225_600_000_000
+  static let wallClockAtZero: Int64 = 1_767_225_600_000_000
   private static let computingMicroseconds = 100...5000
 
   let loop: SimulatedLoop
   let disk: SimulatedDisk
   private let scheduler: Scheduler
   private let recorder: Recorder
-  private let wallClockOffset: TimeAmount
+  var wallClockOffset: TimeAmount
   private weak var writer: LogWriter?
   private var lastWriterEvent = NIODeadline.uptimeNanoseconds(0)
   /// The duration of one round of the storage thread, and of blocking work.
@@ -102,6 +102,8 @@ final class SimulatedProcess: NodeEnvironment, TaskExecutor, @unchecked Sendable
   var eventLoop: any EventLoop { loop }
 
   var now: NIODeadline { loop.now }
+
+  var skippedTime: TimeAmount { scheduler.skipped }
 
   var time: Timestamp {
     let elapsed = Int64(scheduler.now.uptimeNanoseconds) + wallClockOffset.nanoseconds

@@ -50,7 +50,8 @@ final class Cluster {
 
   let scheduler: Scheduler
   let recorder: Recorder
-  let settings: NodeSettings
+  /// A change holds for each node from its next start.
+  var settings: NodeSettings
   let nodes: [Node]
   let peers: PeerNetwork
   let clients: ClientNetwork

@@ -4,6 +4,7 @@ import GroupProtocols
 import LogFormat
 import NIOCore
 import Raft
+import ReplicaInterface
 import ReplicatedState
 import SimulatorCore
 
@@ -41,6 +42,7 @@ struct NodeSettings {
   var log: Log.Configuration
   /// The retention policy of topics that have none of their own.
   var retention = RetentionPolicy()
+  var offsetsRetention = DeletionSettings.defaultOffsetsRetention
   var retentionInterval = TimeAmount.seconds(1)
   var diskMicroseconds: ClosedRange<Int>
   var networkMicroseconds: ClosedRange<Int>

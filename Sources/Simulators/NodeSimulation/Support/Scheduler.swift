@@ -8,6 +8,8 @@ final class Scheduler {
   private let thread = pthread_self()
   /// Starts at zero.
   private(set) var now = NIODeadline.uptimeNanoseconds(0)
+  /// The part of ``now`` that was skipped.
+  private(set) var skipped = TimeAmount.zero
   var dice: Dice
   /// The event loop whose code is running; nil in blocking work, tasks and clients.
   var currentLoop: ObjectIdentifier?
@@ -29,10 +31,16 @@ final class Scheduler {
     events.push(action, at: VirtualTime(nanoseconds: max(time, now).uptimeNanoseconds))
   }
 
+  /// Moves the time on at once. The events that were due meanwhile run late, in their order.
+  func skip(_ duration: TimeAmount) {
+    now = now + duration
+    skipped += duration
+  }
+
   /// - Returns: false when nothing is left.
   func runNext() -> Bool {
     guard let (time, action) = events.pop() else { return false }
-    now = .uptimeNanoseconds(time.nanoseconds)
+    now = max(now, .uptimeNanoseconds(time.nanoseconds))
     action()
     return true
   }

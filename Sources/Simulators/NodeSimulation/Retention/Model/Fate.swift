@@ -1,0 +1,50 @@
+/// The limits that docs/guarantees.md states. The model allows exactly these, and a campaign counts them.
+enum RetentionException: String, CaseIterable {
+  /// The cluster cannot tell this from downtime, so things may go early by as much as the clocks have moved.
+  case clocksMovedWhileDown = "a quorum's clocks moved forward while its nodes were down"
+  /// Its log cannot keep the history of the clocks, so a later leader may take any step forward for downtime.
+  case clocksMovedBeforeVersion4 = "the clocks moved forward after a step before cluster version 4"
+  /// The backup is kept, and can be restored once the clocks have passed its time again.
+  case restoreToLaterTime = "a restore cannot name a time before which the clocks were set back"
+  /// A redrive may then skip the letter, or take a record of a recreated topic for its job.
+  case letterWithoutCopy = "a dead letter without a copy is matched to its job by timestamps"
+}
+
+/// The reason for which something may go.
+struct Grounds: Equatable {
+  var rule: String
+  var exception: RetentionException?
+
+  /// Returns nil if `rule` finds none, even with an exception.
+  static func find(_ rule: (RetentionException?) -> String?) -> Grounds? {
+    for exception in [nil, RetentionException.clocksMovedWhileDown, .clocksMovedBeforeVersion4] {
+      if let found = rule(exception) { return Grounds(rule: found, exception: exception) }
+    }
+    return nil
+  }
+}
+
+/// The model's verdict on a record, a deleted topic, a group's offsets, a schema or a backup.
+enum Fate: Equatable {
+  case mustBeKept
+  case mayGo(Grounds)
+  case mustBeGone(rule: String)
+
+  init(grounds: Grounds?, overdueBy rule: String?) {
+    self = rule.map { .mustBeGone(rule: $0) } ?? grounds.map { .mayGo($0) } ?? .mustBeKept
+  }
+}
+
+/// A promise that the cluster has broken.
+package struct RetentionFinding: Error, CustomStringConvertible {
+  /// The promise, which is the same text for all findings of a kind.
+  package let promise: String
+  package let what: String
+
+  init(_ promise: String, _ what: String) {
+    self.promise = promise
+    self.what = what
+  }
+
+  package var description: String { "\(promise): \(what)" }
+}

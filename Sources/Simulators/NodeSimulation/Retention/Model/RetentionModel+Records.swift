@@ -1,0 +1,148 @@
+/// The promises of docs/using/retention.md about records.
+extension RetentionModel {
+  /// A record takes no more than this on a disk beside its value, with its key, its headers and those of its batch.
+  private static let overheadBytes = 500
+
+  mutating func createTopic(_ name: String, partitions: Int, settings: [String: String]) {
+    contents.topics.append(
+      ModelTopic(
+        name: name, rules: TopicRules(settings), changedAt: time.now,
+        partitions: Array(repeating: [], count: partitions)))
+  }
+
+  mutating func configure(topic: Int, _ edits: [String: String?]) {
+    contents.topics[topic].rules = TopicRules(contents.topics[topic].rules.written.applying(edits))
+    contents.topics[topic].changedAt = time.now
+  }
+
+  @discardableResult
+  mutating func append(_ content: RecordContent, to topic: Int, partition: Int) -> RecordPlace {
+    let place = RecordPlace(
+      topic: topic, partition: partition, offset: contents.topics[topic].partitions[partition].count)
+    contents.topics[topic].partitions[partition].append(
+      ModelRecord(content: content, earliest: observedAt, latest: time.now))
+    for (name, queue) in contents.queues where queue.topics[topic] != nil {
+      contents.queues[name]?.jobs[place] = ModelJob()
+    }
+    return place
+  }
+
+  mutating func trim(before end: RecordPlace) {
+    for place in places(in: end.topic) where place.partition == end.partition && place < end {
+      self[place].goneAt = time.now
+      tally["gone: trimming", default: 0] += 1
+    }
+  }
+
+  func fate(of place: RecordPlace) -> Fate { Fate(grounds: self[place].grounds, overdueBy: overdueRule(for: place)) }
+
+  // MARK: What may go
+
+  mutating func reviewRecords() {
+    let all = topics(.live) + topics(.deleted)
+    // A job may go once its dead letter may, so the topics of jobs get a second pass.
+    for topic in all + all.filter({ contents.topics[$0].rules.followsQueues }) {
+      for place in places(in: topic) where self[place].grounds == nil || self[place].grounds?.exception != nil {
+        if let grounds = Grounds.find({ rule(removing: place, granting: $0) }) { self[place].grounds = grounds }
+      }
+    }
+  }
+
+  /// The cluster has carried out what it had decided, so earlier settings no longer excuse a deletion.
+  mutating func noteSettled() {
+    guard !areDisksShort, !isStoreFailing else { return }
+    for place in topics(.live).flatMap(places) { self[place].grounds = nil }
+    reviewRecords()
+  }
+
+  private func rule(removing place: RecordPlace, granting exception: RetentionException?) -> String? {
+    guard !isHeld(granting: exception) else { return nil }
+    let topic = contents.topics[place.topic].rules
+    let record = self[place]
+    func isOlder(than age: Duration) -> Bool { time.mayHavePassed(age, since: record.earliest, granting: exception) }
+    if topic.compacts, record.content.key != nil, isOlder(than: topic.minimumLag) {
+      if records(after: place).contains(where: { $0.content.key == record.content.key }) { return "compaction" }
+      if record.content.value == nil, isOlder(than: topic.tombstoneAge) { return "the tombstone age" }
+    }
+    if topic.followsQueues { return mayBeFinished(place) && isOlder(than: topic.age ?? .zero) ? "finished jobs" : nil }
+    guard topic.deletes else { return nil }
+    if let age = topic.age ?? rules.age, isOlder(than: age) { return "retention by age" }
+    if let limit = topic.bytes, Self.mostBytes(of: records(after: place)) >= limit { return "retention by size" }
+    guard topic.sharesClusterBytes, let limit = rules.bytes else { return nil }
+    let sharing = contents.topics.filter { $0.state != .purged && $0.rules.sharesClusterBytes }
+    return Self.mostBytes(of: sharing.flatMap(\.partitions).joined()) > limit ? "the cluster's size" : nil
+  }
+
+  private func records(after place: RecordPlace) -> ArraySlice<ModelRecord> {
+    contents.topics[place.topic].partitions[place.partition][(place.offset + 1)...]
+  }
+
+  private static func mostBytes(of records: some Sequence<ModelRecord>) -> Int {
+    records.reduce(0) { $0 + ($1.isPresent ? $1.content.bytes + overheadBytes : 0) }
+  }
+
+  // MARK: What must be gone
+
+  var overdueRecord: RetentionFinding? {
+    for place in topics(.live).flatMap(places) {
+      if case .mustBeGone(let rule) = fate(of: place) {
+        return RetentionFinding("a record goes by \(rule)", describe(place))
+      }
+    }
+    return nil
+  }
+
+  private func overdueRule(for place: RecordPlace) -> String? {
+    let record = self[place]
+    guard record.grounds != nil else { return nil }
+    let topic = contents.topics[place.topic]
+    // A record shares its file with younger ones, and so may stay about twice as long. The first entries after a
+    // stop can be much younger.
+    func hasOutlived(_ age: Duration, _ record: ModelRecord) -> Bool {
+      isOverdue(age * 2, since: record.latest, topic.changedAt) && isOverdue(age, since: time.startedAt)
+    }
+    if topic.rules.compacts, let key = record.content.key,
+      let newer = records(after: place).first(where: { $0.content.key == key }),
+      hasOutlived(topic.rules.minimumLag + topic.rules.maximumLag, newer)
+    {
+      return "compaction"
+    }
+    // The other rules remove records only from the front.
+    guard topic.rules.deletes, topic.partitions[place.partition].firstIndex(where: \.isPresent) == place.offset else {
+      return nil
+    }
+    if topic.rules.followsQueues {
+      return isSurelyFinished(place) && hasOutlived(topic.rules.age ?? .zero, record) ? "finished jobs" : nil
+    }
+    if let age = topic.rules.age ?? rules.age, hasOutlived(age, record) { return "retention by age" }
+    guard let limit = topic.rules.bytes, hasOutlived(.zero, record) else { return nil }
+    let later = records(after: place).reduce(0) { $0 + ($1.isPresent ? $1.content.bytes : 0) }
+    return later > limit + limit / 4 + rules.segmentBytes ? "retention by size" : nil
+  }
+
+  // MARK: What consumers see
+
+  /// Compares the records of a partition, by offset, with what it must have.
+  mutating func observe(_ seen: [Int: RecordContent], in topic: Int, partition: Int) throws(RetentionFinding) {
+    for (offset, record) in contents.topics[topic].partitions[partition].enumerated() {
+      let place = RecordPlace(topic: topic, partition: partition, offset: offset)
+      if let content = seen[offset] {
+        guard record.isPresent else { throw RetentionFinding("a deleted record stays deleted", describe(place)) }
+        guard content == record.content else { throw RetentionFinding("a record never changes", describe(place)) }
+      } else if record.isPresent {
+        let isJob = contents.topics[topic].rules.followsQueues
+        let kind = !isJob ? "a record" : record.content.origin == nil ? "an unfinished job" : "a dead letter"
+        try noteLoss(of: kind, Fate(grounds: record.grounds, overdueBy: nil)) { $0.describe(place) }
+        self[place].goneAt = time.now
+      }
+    }
+  }
+
+  func describe(_ place: RecordPlace) -> String {
+    let settings = contents.topics[place.topic].rules.written.map { "\($0)=\($1)" }.sorted().joined(separator: " ")
+    let jobs = contents.queues.compactMap { name, queue in queue.jobs[place].map { ", \($0.state) in \(name)" } }
+    return
+      "\(name(of: place)) is \(time.age(of: self[place].latest)) old\(jobs.sorted().joined()); its topic has [\(settings)], "
+      + "and the cluster keeps \(rules.age?.text ?? "any age")\(isHeld(granting: nil) ? " and is on hold" : "")"
+  }
+}

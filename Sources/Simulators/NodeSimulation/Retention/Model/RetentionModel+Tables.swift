@@ -1,0 +1,161 @@
+/// The promises about deleted topics, the offsets of groups, schemas and backups.
+extension RetentionModel {
+  private static let longestUndeleteWindow = Duration.days(1)
+  /// A deleted topic takes this part of a short erasure deadline.
+  private static let undeleteShare = 7
+
+  private var undeleteWindow: Duration { min(Self.longestUndeleteWindow, rules.erasureMargin / Self.undeleteShare) }
+
+  mutating func setState(of topic: Int, to state: ModelTopic.State) {
+    contents.topics[topic].state = state
+    contents.topics[topic].changedAt = time.now
+    contents.topics[topic].grounds = nil
+    guard state == .purged else { return }
+    for place in places(in: topic) { self[place].goneAt = time.now }
+    for name in contents.queues.keys { remove(topic: topic, from: name) }
+    for name in contents.groups.keys { contents.groups[name]?.offsets[topic] = nil }
+  }
+
+  mutating func requestErasure() {
+    for topic in topics(.deleted) { contents.topics[topic].grounds = Grounds(rule: "an erasure on request") }
+  }
+
+  mutating func commit(_ offset: Int, in topic: Int, of name: String) {
+    var offsets = contents.groups[name]?.offsets ?? [:]
+    offsets[topic] = offset
+    contents.groups[name] = Group(offsets: offsets, usedAt: time.now)
+  }
+
+  /// A user has deleted a subject permanently.
+  mutating func deleteSchemas(of subject: String, mayTrim: Bool) throws(RetentionFinding) {
+    let grounds = Grounds.find { mayTrim && !isHeld(granting: $0) ? "a permanent deletion" : nil }
+    try noteLoss(of: "a schema", Fate(grounds: grounds, overdueBy: nil)) { _ in
+      "\(subject) was deleted without the right, or during a hold"
+    }
+    contents.schemas = contents.schemas.mapValues { $0 == subject ? nil : $0 }
+  }
+
+  /// From cluster version 4, a longer hold in the backup applies instead.
+  mutating func holdAfterRestore() {
+    if contents.version < Self.versionOfHistory { contents.holds = [] }
+    contents.holds.append(Hold(since: time.now, duration: .days(1)))
+  }
+
+  mutating func reviewTables() {
+    func grounds(_ rule: String, if applies: (RetentionException?) -> Bool) -> Grounds? {
+      Grounds.find { !isHeld(granting: $0) && applies($0) ? rule : nil }
+    }
+    for number in topics(.deleted) {
+      let topic = contents.topics[number]
+      contents.topics[number].grounds =
+        grounds("a deleted topic on short disks") { _ in areDisksShort }
+        ?? grounds("the time to undelete") { time.mayHavePassed(undeleteWindow, since: topic.changedAt, granting: $0) }
+        ?? topic.grounds
+    }
+    for (name, group) in contents.groups {
+      let idle = time.now.runningTime - group.usedAt.runningTime + Timeline.tolerance
+      let found = grounds("an idle group") { _ in idle >= rules.offsetsRetention }
+      contents.groups[name]?.grounds = found ?? group.grounds
+    }
+    for (index, backup) in backups.enumerated() {
+      backups[index].grounds =
+        grounds("the archive's retention") {
+          time.mayHavePassed(rules.archiveRetention ?? .zero, since: backup.time.now, granting: $0)
+        } ?? backup.grounds
+    }
+  }
+
+  func fate(ofDeleted topic: ModelTopic) -> Fate {
+    Fate(
+      grounds: topic.grounds,
+      overdueBy: isOverdue(undeleteWindow, since: topic.changedAt) ? "the time to undelete" : nil)
+  }
+
+  func fate(of group: Group) -> Fate {
+    let isIdle = [group.usedAt, hinderedUntil].allSatisfy {
+      time.hasSurelyRun(for: rules.offsetsRetention + Self.slack, since: $0)
+    }
+    let isOverdue = isIdle && isOverdue(rules.offsetsRetention, since: group.usedAt)
+    return Fate(grounds: group.grounds, overdueBy: isOverdue ? "an idle group" : nil)
+  }
+
+  func fate(ofSchema id: Int) -> Fate {
+    contents.schemas[id] == .some(nil) ? .mustBeGone(rule: "a permanent deletion") : .mustBeKept
+  }
+
+  /// An old backup may stay, unless it has a record whose deadline for erasure is over.
+  func fate(of backup: Backup) -> Fate {
+    let deadline = rules.erasureMargin + (rules.archiveRetention ?? .zero)
+    let hasErasedRecord = zip(backup.contents.topics, contents.topics).contains { then, now in
+      then.state == .live
+        && zip(then.partitions, now.partitions).flatMap { zip($0, $1) }.contains { then, now in
+          guard then.isPresent, then.grounds == nil, let goneAt = now.goneAt else { return false }
+          // A member that is down delays erasure.
+          return isOverdue(deadline, since: goneAt)
+            && [goneAt, hinderedUntil].allSatisfy { time.hasSurelyRun(for: deadline, since: $0) }
+        }
+    }
+    return Fate(grounds: backup.grounds, overdueBy: hasErasedRecord ? "the archive's retention" : nil)
+  }
+
+  var overdueInTables: RetentionFinding? {
+    for topic in contents.topics where topic.state == .deleted {
+      if case .mustBeGone = fate(ofDeleted: topic) {
+        return RetentionFinding("a deleted topic is purged", describe(topic))
+      }
+    }
+    for (name, group) in contents.groups.sorted(by: { $0.key < $1.key }) {
+      if case .mustBeGone = fate(of: group) { return RetentionFinding("an idle group expires", describe(name, group)) }
+    }
+    for backup in backups {
+      if case .mustBeGone = fate(of: backup) { return RetentionFinding("a backup is erased", describe(backup)) }
+    }
+    return nil
+  }
+
+  // MARK: What users see
+
+  mutating func observeLoss(ofDeleted number: Int) throws(RetentionFinding) {
+    let topic = contents.topics[number]
+    try noteLoss(of: "a deleted topic", fate(ofDeleted: topic)) { $0.describe(topic) }
+    setState(of: number, to: .purged)
+  }
+
+  /// - Parameter offsets: by topic, or nil if the group is gone.
+  mutating func observe(offsets: [Int: Int]?, of name: String) throws(RetentionFinding) {
+    guard let group = contents.groups[name] else { return }
+    if let offsets {
+      guard offsets != group.offsets else { return }
+      throw RetentionFinding("a group's offset is kept", "\(name) has other offsets than it has committed")
+    }
+    if !group.offsets.isEmpty { try noteLoss(of: "a group's offset", fate(of: group)) { $0.describe(name, group) } }
+    contents.groups[name] = nil
+  }
+
+  func observe(schema id: Int, isServed: Bool) throws(RetentionFinding) {
+    guard isServed != (fate(ofSchema: id) == .mustBeKept) else { return }
+    throw RetentionFinding(isServed ? "a deleted schema stays deleted" : "a schema is kept", "it has the ID \(id)")
+  }
+
+  /// - Parameter isBeyondNewest: whether the newest moment of the archive has an earlier time than this backup.
+  mutating func observeLoss(ofBackup index: Int, isBeyondNewest: Bool, _ reason: String) throws(RetentionFinding) {
+    if isBeyondNewest, backups[index].grounds == nil, backups[index].time.now.clockChanges < time.now.clockChanges {
+      return count(.restoreToLaterTime)
+    }
+    let backup = backups.remove(at: index)
+    try noteLoss(of: "a backup", fate(of: backup)) { "\($0.describe(backup)): \(reason)" }
+  }
+
+  private func describe(_ topic: ModelTopic) -> String {
+    "\(topic.name) was deleted \(time.age(of: topic.changedAt)) ago"
+  }
+
+  private func describe(_ name: String, _ group: Group) -> String {
+    "\(name) committed \(time.age(of: group.usedAt)) ago, and the cluster has run for "
+      + "\((time.now.runningTime - group.usedAt.runningTime).text) since"
+  }
+
+  private func describe(_ backup: Backup) -> String {
+    "it is \(time.age(of: backup.time.now)) old, and the archive keeps \(rules.archiveRetention?.text ?? "nothing")"
+  }
+}

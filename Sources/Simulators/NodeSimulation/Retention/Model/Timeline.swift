@@ -1,0 +1,137 @@
+extension Duration {
+  static func minutes(_ count: Int) -> Duration { .seconds(count * 60) }
+  static func hours(_ count: Int) -> Duration { .minutes(count * 60) }
+  static func days(_ count: Int) -> Duration { .hours(count * 24) }
+
+  var wholeMilliseconds: Int64 { Int64((self / .milliseconds(1)).rounded()) }
+  var magnitude: Duration { max(self, .zero - self) }
+
+  /// The duration as `3d 4h 5m 6s`, without the parts that are zero.
+  var text: String {
+    let seconds = magnitude.components.seconds
+    let parts = zip([seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60, seconds % 60], "dhms")
+    let words = parts.filter { $0.0 > 0 }.map { "\($0)\($1)" }
+    return (self < .zero ? "-" : "") + (words.isEmpty ? "0s" : words.joined(separator: " "))
+  }
+}
+
+/// The true time of a run, and what was done to the clocks of a quorum.
+struct Timeline {
+  /// A point in a run. Each property is a total since the run began.
+  struct Point {
+    var trueTime = Duration.zero
+    /// The time in which the cluster was neither stopped nor asleep.
+    var runningTime = Duration.zero
+    /// See ``RetentionException/clocksMovedWhileDown``.
+    var falseDowntime = Duration.zero
+    /// See ``RetentionException/clocksMovedBeforeVersion4``.
+    var unrecordedSteps = Duration.zero
+    /// How far the clocks of a quorum are ahead.
+    var clockError = Duration.zero
+    var clockChanges = 0
+    var leaderChanges = 0
+  }
+
+  /// The model hears of an operation a moment after the server, which ignores clock steps of up to a minute.
+  static let tolerance = Duration.minutes(1)
+  /// A new leader may lose this much of an age.
+  private static let lossPerLeader = Duration.hours(1)
+
+  private(set) var now = Point()
+  /// When the cluster last started.
+  private(set) var startedAt = Point()
+  /// Whether the cluster has a version that records steps of its clocks.
+  var recordsSteps = true
+  private var isErrorUnrecorded = false
+  private(set) var hasGoneBack = false
+  private var clockSteps: [Duration] = []
+  /// How far the clocks are behind the time that they had shown before, so that the cluster can know it.
+  private var evidentLag = Duration.zero
+
+  var clockError: Duration { now.clockError }
+
+  mutating func run(for duration: Duration) {
+    now.trueTime += duration
+    now.runningTime += duration
+  }
+
+  mutating func noteNewLeader() { now.leaderChanges += 1 }
+
+  mutating func sleep(for duration: Duration) {
+    now.trueTime += duration
+    noteJump(of: duration, step: duration)
+  }
+
+  mutating func setClocks(error: Duration) {
+    let step = changeError(to: error)
+    noteJump(of: step, step: step)
+  }
+
+  /// The cluster was down, and starts with this error of its clocks.
+  mutating func stop(for duration: Duration, error: Duration) {
+    let step = changeError(to: error)
+    now.trueTime += duration
+    now.falseDowntime += max(.zero, step - evidentLag)
+    noteJump(of: duration + step, step: step)
+    startedAt = now
+  }
+
+  /// The cluster goes on from a backup, for which all the time since was downtime.
+  mutating func resume(from backup: Timeline) {
+    now.runningTime = backup.now.runningTime
+    startedAt = now
+  }
+
+  /// Returns the step of the clocks.
+  private mutating func changeError(to error: Duration) -> Duration {
+    let step = error - exchange(&now.clockError, with: error)
+    let isUnrecorded = !recordsSteps || isErrorUnrecorded
+    if isUnrecorded { now.unrecordedSteps += max(.zero, step) }
+    isErrorUnrecorded = isUnrecorded && error < .zero
+    return step
+  }
+
+  private mutating func noteJump(of jump: Duration, step: Duration) {
+    evidentLag = max(.zero, min(evidentLag - jump, .zero - clockError))
+    noteStep(step)
+  }
+
+  /// A leader goes by its own clock while it knows too few others, which may make things late but never early.
+  mutating func noteLeader(withClockError error: Duration) {
+    noteStep(error)
+    noteStep(.zero - error)
+  }
+
+  private mutating func noteStep(_ step: Duration) {
+    guard step != .zero else { return }
+    if step < .zero { hasGoneBack = true }
+    clockSteps.append(step.magnitude)
+    now.clockChanges += 1
+  }
+
+  /// Whether something that began at `start` may be treated as `age` old.
+  func mayHavePassed(_ age: Duration, since start: Point, granting exception: RetentionException? = nil) -> Bool {
+    var granted = exception == nil ? .zero : now.falseDowntime - start.falseDowntime
+    if exception == .clocksMovedBeforeVersion4 { granted += now.unrecordedSteps - start.unrecordedSteps }
+    return now.trueTime - start.trueTime + granted + Self.tolerance >= age
+  }
+
+  /// Whether the cluster must know that `age` has passed. Each wrong clock may delay that by its error, but no more than
+  /// by starting the count again. Downtime is sure to count only if the clocks have always been right.
+  func hasSurelyPassed(_ age: Duration, since start: Point) -> Bool {
+    guard !clockSteps.isEmpty else { return now.trueTime - start.trueTime >= age }
+    let delay = clockSteps[start.clockChanges...].reduce(Duration.zero) { $0 + min($1, age) }
+    return age == .zero || hasSurelyRun(for: age + delay, since: start)
+  }
+
+  func hasSurelyRun(for duration: Duration, since start: Point) -> Bool {
+    let loss = min(duration, Self.lossPerLeader) * (now.leaderChanges - start.leaderChanges)
+    return now.runningTime - start.runningTime >= duration + loss
+  }
+
+  func leastOfTrueAndWallTime(since start: Point) -> Duration {
+    now.trueTime - start.trueTime + min(.zero, now.clockError - start.clockError)
+  }
+
+  func age(of start: Point) -> String { (now.trueTime - start.trueTime).text }
+}

@@ -1,0 +1,39 @@
+import Testing
+
+@testable import NodeSimulation
+
+struct RetentionModelTests {
+  private static let byAge = "retention by age"
+
+  /// Returns the fate of a record under a retention of 7 days.
+  private func fate(after events: (inout RetentionModel) -> Void) -> Fate {
+    var model = RetentionModel(rules: .init(age: .days(7)), version: 5)
+    let place = model.append(RecordContent(value: "x"), to: RetentionModel.logTopic, partition: 0)
+    events(&model)
+    model.review()
+    return model.fate(of: place)
+  }
+
+  @Test func `A record must be kept, then may go, and then must be gone`() {
+    #expect(fate { $0.time.run(for: .days(6)) } == .mustBeKept)
+    #expect(fate { $0.time.run(for: .days(8)) } == .mayGo(Grounds(rule: Self.byAge)))
+    #expect(fate { $0.time.run(for: .days(15)) } == .mustBeGone(rule: Self.byAge))
+  }
+
+  @Test func `Only a start with clocks that are ahead excuses an early deletion`() {
+    let excused = Fate.mayGo(Grounds(rule: Self.byAge, exception: .clocksMovedWhileDown))
+    #expect(fate { $0.time.stop(for: .zero, error: .days(8)) } == excused)
+    #expect(fate { $0.time.stop(for: .zero, error: .days(6)) } == .mustBeKept)
+    #expect(fate { $0.time.setClocks(error: .days(30)) } == .mustBeKept)
+    #expect(
+      fate { for error in [Duration.days(-30), .zero] { $0.time.stop(for: .zero, error: error) } } == .mustBeKept)
+  }
+
+  @Test func `A hold keeps an expired record`() {
+    let held = fate {
+      $0.contents.holds = [.init(since: $0.time.now, duration: .days(20))]
+      $0.time.run(for: .days(15))
+    }
+    #expect(held == .mustBeKept)
+  }
+}
