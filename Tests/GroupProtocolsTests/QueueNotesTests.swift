@@ -15,6 +15,7 @@ struct QueueNotesTests {
     notes[jobs].skipped = offsets(3..<9)
     notes[jobs].review.hasLetter = true
     notes[letters].sentEnd = Offset(4)
+    notes[letters].unsent = offsets(4..<6)
     let stored = notes.stored(in: ["proglog.paused": "true"])
     #expect(QueueNotes(stored) == notes)
     #expect(GroupSettings(stored).written == ["proglog.paused": "true"])
@@ -24,8 +25,8 @@ struct QueueNotesTests {
   @Test(arguments: [(0, 2..<9), (3, 2..<9), (4, 7..<9), (9, 0..<0)] as [(UInt64, Range<UInt64>)])
   func aSkipLastsAsLongAsItsRecords(logStart: UInt64, expected: Range<UInt64>) {
     var note = QueueNotes([:])[jobs]
-    note.skip(offsets(2..<4), logStart: Offset(0))
-    note.skip(offsets(7..<9), logStart: Offset(logStart))
+    note.skipped.extend(over: offsets(2..<4), logStart: Offset(0))
+    note.skipped.extend(over: offsets(7..<9), logStart: Offset(logStart))
     #expect(note.skipped == offsets(expected))
   }
 
@@ -49,7 +50,8 @@ struct QueueNotesTests {
     ]
     var open = OpenLetters()
     for step in steps {
-      let source = OpenLetters.Source(offsets: offsets(0..<4), redrive: QueueProgress(start: Offset(step.redriven)))
+      let source = OpenLetters.Source(
+        offsets: offsets(0..<4), redrive: QueueProgress(start: Offset(step.redriven)), skipped: offsets(0..<0))
       open.update(sources: [letters: source], jobStarts: [jobs: Offset(step.jobStart)])
       var reads = 0
       while let letter = open.nextRead?.offsets.lowerBound {

@@ -29,6 +29,18 @@ final class LetterReviewer {
     var passed: [PartitionNumber: Range<Offset>] = [:]
     var notes: [String: QueueNotes] = [:]
 
+    func sources(in topic: CatalogTopic, of queue: String) -> [PartitionNumber: OpenLetters.Source] {
+      let redrive = table[GroupSettings.redriveQueue(of: queue)].flatMap {
+        GroupSettings($0.settings)[.owner] == GroupSettings.redriveOwner ? $0 : nil
+      }
+      let notes = coordinator.notes(of: GroupSettings.redriveQueue(of: queue))
+      return topic.partitions.compactMap(topics.partition).reduce(into: [:]) { sources, partition in
+        sources[partition.number] = OpenLetters.Source(
+          offsets: partition.startOffset..<partition.nextOffset, redrive: redrive?.partitions[partition.number],
+          skipped: notes[partition.number].skipped)
+      }
+    }
+
     mutating func wasSent(_ offset: Offset, in number: PartitionNumber, to queue: String?) -> Bool {
       guard let name = queue.map(GroupSettings.redriveQueue), let redrive = table[name],
         redrive.partitions[number]?.isFinished(offset) == true, let topic = topics.topic(of: number)
@@ -36,6 +48,7 @@ final class LetterReviewer {
       let found = notes[name] ?? QueueNotes(redrive.settings)
       notes[name] = found
       return found.authorities[topic.partitions[0]] == .sentLetters && !found[number].skipped.contains(offset)
+        && !found[number].unsent.contains(offset)
     }
   }
 
@@ -43,7 +56,8 @@ final class LetterReviewer {
 
   func review(_ coordinator: QueueCoordinator) {
     guard !isRunning, let table = coordinator.log.committed(QueueTable.self), let group = table[name],
-      let topics = coordinator.log.topics, coordinator.queue(name)?.changesInFlight == 0
+      let topics = coordinator.log.topics, coordinator.queue(name)?.changesInFlight == 0,
+      coordinator.queues[ExactText(GroupSettings.redriveQueue(of: name))]?.changesInFlight ?? 0 == 0
     else { return }
     let notes = QueueNotes(group.settings)
     let started = coordinator.topics(of: group)
@@ -70,13 +84,8 @@ final class LetterReviewer {
     let letterTopic = target.flatMap(topics.catalogTopic(named:))
     // The letters of a deleted topic cannot be read, but come back if it is undeleted.
     if letterTopic == nil, topics.deletedTopics.contains(where: { $0.name.rawValue == target }) { pass.failed = [:] }
-    var sources: [PartitionNumber: OpenLetters.Source] = [:]
-    for partition in letterTopic?.partitions.compactMap(topics.partition) ?? [] where !pass.failed.isEmpty {
-      sources[partition.number] = OpenLetters.Source(
-        offsets: partition.startOffset..<partition.nextOffset,
-        redrive: table[GroupSettings.redriveQueue(of: name)]?.partitions[partition.number])
-    }
-    openLetters.update(sources: sources, jobStarts: jobStarts)
+    let sources = pass.failed.isEmpty ? nil : letterTopic.map { pass.sources(in: $0, of: name) }
+    openLetters.update(sources: sources ?? [:], jobStarts: jobStarts)
     isRunning = true
     findOpenLetters(pass)
   }

@@ -25,9 +25,11 @@ extension QueueCoordinator {
         let skips = progress.possibleSkips(
           startedAtEarliest: settings.start == .earliest,
           deletedAtOnce: topic.settings.followsQueues && topic.settings.retentionMilliseconds == nil && isSlowest)
-        // A redrive has accepted the letters that it skipped, so its totals say nothing.
-        let isRedrive = settings[.owner] == GroupSettings.redriveOwner
-        notes[number].skip(isRedrive ? Offset(0)..<progress.next : skips, logStart: start)
+        notes[number].skipped.extend(over: skips, logStart: start)
+        // A redrive's totals do not say which of the letters that it accepted were sent back.
+        if settings[.owner] == GroupSettings.redriveOwner {
+          notes[number].unsent.extend(over: Offset(0)..<progress.next, logStart: start)
+        }
       }
     }
     return notes

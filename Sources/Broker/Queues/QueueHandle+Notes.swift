@@ -42,12 +42,12 @@ extension QueueHandle {
       && gate.allows(.deleteRecords, on: topic, to: caller) && gate.allows(.changeGroupSettings, on: name, to: caller)
   }
 
-  /// Keeps records from counting as finished when they are accepted.
-  func noteSkipped(_ receipts: [QueueReceipt], completion: @escaping Completion) {
+  /// Keeps letters from counting as sent back when they are accepted.
+  func noteUnsent(_ receipts: [QueueReceipt], completion: @escaping Completion) {
     coordinator.changeNotes(of: name, completion: completion) { notes in
       for receipt in receipts {
         let start = log.topics?.partition(receipt.partition)?.startOffset ?? Offset(0)
-        notes[receipt.partition].skip(Range(only: receipt.offset), logStart: start)
+        notes[receipt.partition].unsent.extend(over: Range(only: receipt.offset), logStart: start)
       }
     }
   }

@@ -79,7 +79,8 @@ final class QueueWriter {
     let changes = parts.map { QueueChange($0.queue.name, .advance($0.number, Self.steps(of: $1))) }
     write.tableChanges = [AnyTableChange(base: QueueChanges(first + changes))]
     write.extraBytes = Self.extraBytes
-    write.spacePriority = .jobOutput
+    // A redrive appends nothing, and may be the only way to free the jobs behind a failed one.
+    write.spacePriority = write.writes.isEmpty ? .jobProgress : .jobOutput
     for (partition, _) in parts { partition.openWrites += 1 }
     log.submit(.append(write)) { [self] result in
       let error = error(of: result, in: parts.map(\.partition))

@@ -145,7 +145,7 @@ struct RedriveSender {
     // Another queue's letter is judged by that queue's redrive.
     if count != \.foreign {
       try await redrive.withProgress { (queue, done: @escaping Done) in
-        queue.noteSkipped(letters.map(\.receipt)) { done($0.map { .failure($0) } ?? .success(())) }
+        queue.noteUnsent(letters.map(\.receipt)) { done($0.map { .failure($0) } ?? .success(())) }
       }
     }
     let verdicts = letters.map { ReceiptVerdict($0.receipt, .accept) }

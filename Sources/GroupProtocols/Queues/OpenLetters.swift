@@ -9,13 +9,19 @@ package struct OpenLetters: Sendable {
   package struct Source: Sendable {
     var offsets: Range<Offset>
     var redrive: QueueProgress?
+    var skipped: Range<Offset>
 
-    package init(offsets: Range<Offset>, redrive: QueueProgress?) {
-      self.offsets = offsets.clamped(to: (redrive?.start ?? Offset(0))..<Offset(.max))
+    /// - Parameter skipped: the letters that a reset or a purge of the redrive's queue has passed, which a reset undoes.
+    package init(offsets: Range<Offset>, redrive: QueueProgress?, skipped: Range<Offset>) {
+      let first = min(redrive?.start ?? Offset(0), skipped.overlaps(offsets) ? skipped.lowerBound : Offset(.max))
+      self.offsets = offsets.clamped(to: first..<Offset(.max))
       self.redrive = redrive
+      self.skipped = skipped
     }
 
-    func isOpen(_ offset: Offset) -> Bool { offsets.contains(offset) && redrive?.isFinished(offset) != true }
+    func isOpen(_ offset: Offset) -> Bool {
+      offsets.contains(offset) && (redrive?.isFinished(offset) != true || skipped.contains(offset))
+    }
   }
 
   private var sources: [PartitionNumber: Source] = [:]

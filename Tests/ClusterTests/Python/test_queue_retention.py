@@ -113,16 +113,19 @@ class Retention(Case):
         self.assert_starts({"shared": 3})
 
     def test_a_skipped_letter_stays_and_a_trimmed_one_frees_its_job(self):
-        refused, trimmed = (self.create(self.filled(2)) for _ in range(2))
+        refused, trimmed, purged = (self.create(self.filled(2)) for _ in range(3))
+        self.node.logctl("queues", "redrive", purged.name)
         bare = self.create(self.filled(2), "--config=errors.deadletterqueue.copy.record.enable=false")
-        for queue in refused, bare, trimmed:
+        for queue in refused, bare, trimmed, purged:
             for record in reversed(queue.take(2)):
                 self.reject(queue, [record])
+        self.node.logctl("queues", "purge", f"{purged.name}.redrive", "--yes")
         for queue in refused, bare:
             self.trim(queue.name, 1)
             self.node.logctl("queues", "redrive", queue.name, "--skip-refused")
         self.trim(f"{trimmed.name}.dead", 2)
         self.assert_starts({f"{refused.name}.dead": 1, f"{bare.name}.dead": 1, trimmed.name: 2})
+        self.assert_starts({purged.name: 0, f"{purged.name}.dead": 0})
 
     def test_adding_a_topic_with_ordinary_retention_warns(self):
         self.node.logctl("queues", "alter", self.create(self.topic()).name, "--add-topic", self.topic())

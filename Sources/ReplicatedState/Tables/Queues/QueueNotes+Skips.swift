@@ -9,7 +9,8 @@ extension QueueNotes {
   ) {
     func skip(_ offsets: Range<Offset>, in number: PartitionNumber) {
       guard let logStart = topics.partition(number)?.startOffset else { return }
-      self[number].skip(offsets.clamped(to: (progress[number]?.start ?? logStart)..<Offset(.max)), logStart: logStart)
+      self[number].skipped.extend(
+        over: offsets.clamped(to: (progress[number]?.start ?? logStart)..<Offset(.max)), logStart: logStart)
     }
     for operation in operations {
       switch operation {
@@ -22,11 +23,20 @@ extension QueueNotes {
           let earlier = progress[number] == nil ? Partition() : self[number]
           self[number] = Partition()
           self[number].skipped = earlier.skipped.clamped(to: Offset(0)..<start)
+          self[number].unsent = earlier.unsent.clamped(to: Offset(0)..<start)
           skip(Offset(0)..<start, in: number)
         }
       }
     }
     removeAll { !topics.contains($0) }
+  }
+}
+
+extension Range<Offset> {
+  /// Forgets the old offsets if their records are gone, so that the range does not cover the finished ones after them.
+  package mutating func extend(over offsets: Self, logStart: Offset) {
+    let ranges = [self, offsets].filter { !$0.isEmpty && $0.upperBound > logStart }
+    self = (ranges.map(\.lowerBound).min() ?? Offset(0))..<(ranges.map(\.upperBound).max() ?? Offset(0))
   }
 }
 

@@ -31,12 +31,8 @@ package struct QueueNotes: Hashable, Sendable {
     package var review = Review()
     /// In a redrive's queue, all letters before this offset were sent back, each to its own queue.
     package var sentEnd = Offset(0)
-
-    /// Forgets earlier skips if their records are gone, so that the finished ones after them do not count as skipped.
-    package mutating func skip(_ offsets: Range<Offset>, logStart: Offset) {
-      let ranges = [skipped, offsets].filter { !$0.isEmpty && $0.upperBound > logStart }
-      skipped = (ranges.map(\.lowerBound).min() ?? Offset(0))..<(ranges.map(\.upperBound).max() ?? Offset(0))
-    }
+    /// The smallest range with all of its own letters that a redrive has accepted without sending them back.
+    package var unsent = Offset(0)..<Offset(0)
   }
 
   private static let prefix = "proglog.internal.retention."
@@ -82,7 +78,7 @@ extension QueueNotes.Partition {
   fileprivate var text: String {
     let fields: [UInt64] = [
       skipped.lowerBound.rawValue, skipped.upperBound.rawValue, review.letterCount, review.floor.rawValue,
-      review.hasLetter ? 1 : 0, sentEnd.rawValue,
+      review.hasLetter ? 1 : 0, sentEnd.rawValue, unsent.lowerBound.rawValue, unsent.upperBound.rawValue,
     ]
     return fields.map(String.init).joined(separator: " ")
   }
@@ -91,7 +87,7 @@ extension QueueNotes.Partition {
   fileprivate init(_ text: String) {
     self.init()
     let fields = text.split(separator: " ").compactMap { UInt64($0) }
-    guard fields.count >= 6, fields[0] <= fields[1] else {
+    guard fields.count >= 8, fields[0] <= fields[1], fields[6] <= fields[7] else {
       skipped = Offset(0)..<Offset(.max)
       return
     }
@@ -100,5 +96,6 @@ extension QueueNotes.Partition {
     review.floor = Offset(fields[3])
     review.hasLetter = fields[4] != 0
     sentEnd = Offset(fields[5])
+    unsent = Offset(fields[6])..<Offset(fields[7])
   }
 }
