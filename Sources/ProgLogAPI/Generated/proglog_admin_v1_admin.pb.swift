@@ -1076,8 +1076,8 @@ package nonisolated struct Proglog_Admin_V1_RecoverRequest: Sendable {
   /// The end of the node's log, as returned by GetStatus. It must not have changed since.
   package var lastIndex: UInt64 = 0
 
-  /// Whether the node first takes the entries that its archive has beyond `last_index`. If true, it refuses when it cannot. If unset,
-  /// it takes what it can.
+  /// Whether the node first takes the entries that its archive has beyond `last_index`. Unless this is false, it refuses or waits
+  /// when it cannot.
   package var useArchive: Bool {
     get {_useArchive ?? false}
     set {_useArchive = newValue}

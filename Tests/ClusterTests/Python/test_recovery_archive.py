@@ -27,9 +27,11 @@ class FailingStore(Case):
         last = max(member.get("last_index") or 0 for member in status["members"])
         # A piece repeats the last entry of the one before, so the loss of a single one may leave no gap.
         self.late_pieces = f"entries/0*({last}|{last + 1}|{last + 2})-"
-        for part in RECORDS[126:200], RECORDS[200:]:
-            write("orders", part, batch_num_messages=10)
-            self.await_backup(others)
+        for start in 126, 146, 166:
+            write("orders", RECORDS[start : start + 20])
+        self.await_backup(others)
+        write("orders", RECORDS[186:])
+        self.await_backup(others)
         for node in others:
             node.kill()
         shutil.copytree(self.folder / "c", self.folder / "saved")
