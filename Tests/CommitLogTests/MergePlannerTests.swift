@@ -60,6 +60,23 @@ import Testing
     }.joined(separator: "; ")
   }
 
+  @Test(arguments: [(2.0, UInt64(21)), (0, 31)])
+  func `A merge of segments ends before a clock that was behind is corrected`(day: Double, end: UInt64) throws {
+    var history = ClockHistory()
+    history.run(until: time(1.9))
+    history.step(to: time(0), hold: nil)
+    if day > 0 {
+      history.run(until: time(day - 0.5))
+      history.step(to: time(day), hold: nil)
+    }
+    var survey = try survey([(Self.compacted(), 900)])
+    survey.ages = Ages(history, now: time(4.5), quorum: QuorumTime(ofOnlyVoter: time(4.5)))
+    let ends = MergePlanner(survey, Self.limits, now: time(4.5)).plan.entries.compactMap { entry -> LogIndex? in
+      if case .begin(let job)? = entry.mergeChange { job.entries.upperBound } else { nil }
+    }
+    #expect(ends == [LogIndex(end)])
+  }
+
   @Test func `One topic is never written twice`() throws {
     #expect(try plan([(TopicSettings(), 500)]) == "")
     #expect(try plan([(Self.brief, 900)]) == "starts t1:40, needed 41")

@@ -489,13 +489,23 @@ package struct MergePlanner {
       let isFew = read < Self.segmentsAtOnce * limits.segmentBytes
       let fits = limits.tiering.map { read < $0.jobBytes && (isFew || offsets <= Self.offsetsAtOnce) } ?? isFew
       // A merge would give the records after a step back the timestamp from before it.
-      let ascends = job.entries.isEmpty || job.appendTimes.upperBound <= segment.times.lowerBound.believable
+      let ascends = job.entries.isEmpty || continues(job.appendTimes, with: segment.times)
       guard fits, ascends, take(index) else { break }
       let earliest = job.entries.isEmpty ? segment.times.lowerBound : job.appendTimes.lowerBound
       job.appendTimes = earliest...max(earliest, segment.times.upperBound)
       job.entries = job.entries.lowerBound..<segment.entries.upperBound
       read += segment.bytes
     }
+  }
+
+  /// A segment that ended when the clock went back has timestamps beyond its times. A merge that also reaches the
+  /// clock's correction would pass them on to the younger records in between.
+  private func continues(_ times: ClosedRange<Timestamp>, with next: ClosedRange<Timestamp>) -> Bool {
+    guard times.upperBound <= next.lowerBound.believable else { return false }
+    let ages = survey.ages
+    guard ages.clockEverWentBack else { return true }
+    let withoutSteps = times.lowerBound.advanced(by: ages.age(of: times.lowerBound) - ages.age(of: next.upperBound))
+    return max(withoutSteps, next.upperBound) <= min(withoutSteps, next.upperBound).believable
   }
 
   /// Indices of files, in groups that are merged together or not at all. The oldest come first, so that each gets its turn.

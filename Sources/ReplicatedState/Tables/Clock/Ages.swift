@@ -41,6 +41,8 @@ package struct Ages: Sendable {
   /// Whether entries that were appended after `time` may have earlier timestamps.
   package func clockWentBack(after time: Timestamp) -> Bool { history.wentBack(after: time) }
 
+  package var clockEverWentBack: Bool { zip(history.spans, history.spans.dropFirst()).contains { $1.first < $0.last } }
+
   private func microseconds(since times: ClosedRange<Timestamp>) -> Int64 {
     let (elapsed, running) = history.time(since: times)
     return max(0, elapsed - unreached.quorum, running - unreached.own)
