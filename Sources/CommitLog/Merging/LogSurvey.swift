@@ -105,9 +105,11 @@ package struct LogSurvey: Sendable {
         shares: known[entries]?.shares ?? [],
         hasDeletedTopic: known[entries]?.hasDeletedTopic ?? false, hasCopies: known[entries]?.hasCopies ?? false)
       if known[entries] == nil {
-        summary.addShares(
-          from: try log.partialCheckpoint(of: segment), to: try next.map(log.partialCheckpoint) ?? committed,
-          log: segment.base.nextOffset..<(next?.base ?? end).nextOffset)
+        let offsets = segment.base.nextOffset..<(next?.base ?? end).nextOffset
+        let after = try next.map(log.partialCheckpoint) ?? committed
+        // A server's committed state lags in this count, and may even be behind the tail's checkpoint.
+        let logBytes = (next == nil && !offsets.isEmpty ? log.derivedState : after).manifest.logBytes
+        summary.addShares(from: try log.partialCheckpoint(of: segment), to: after, log: offsets, logBytes: logBytes)
       }
       found.append(summary)
     }
@@ -131,12 +133,14 @@ package struct LogSurvey: Sendable {
 }
 
 extension LogSurvey.Segment {
-  fileprivate mutating func addShares(from before: DerivedState, to after: DerivedState, log: Range<Offset>) {
-    // Before topics, all of a segment is of `log`. A server's committed state may lag in this count, which the tail's size bounds.
+  fileprivate mutating func addShares(
+    from before: DerivedState, to after: DerivedState, log: Range<Offset>, logBytes: UInt64
+  ) {
+    // Before topics, all of a segment is of `log`.
     add(
       .log, log,
       before.clusterVersion >= .topics || !after.topics.partitions.isEmpty
-        ? min(bytes, after.manifest.logBytes &- before.manifest.logBytes) : bytes)
+        ? min(bytes, logBytes &- before.manifest.logBytes) : bytes)
     for partition in after.topics.partitions {
       let earlier = before.topics.partition(partition.number)
       let first = max(
