@@ -234,7 +234,9 @@ package struct ArchiveIndex: Sendable {
     if let wanted = time ?? latestTime {
       let cut = time.flatMap { TimeCut(at: $0, in: pieces) }
       for base in bases.reversed() where time == nil || base.time <= wanted {
-        guard let until = reach(of: base), time == nil ? until == wanted : until >= wanted else { continue }
+        guard let until = reach(of: base),
+          time == nil ? until == wanted : until >= wanted || cut?.precedesSetBack == true
+        else { continue }
         var end = gap(from: base.entries.lowerBound).lowerBound
         var chain = chain(from: base.entries.lowerBound, to: end)
         if let cut, cut.note != nil {

@@ -3,7 +3,7 @@ import LogFormat
 /// The place in a log up to which a restore to a time reads. A value without I/O.
 ///
 /// A clock that was set back passes some times twice. The later passage counts, since clocks are set to correct them, unless the
-/// clock then only leapt over the time.
+/// clock then only leapt over the time, or has not reached it again.
 struct TimeCut {
   private typealias Piece = ArchiveIndex.Piece
 
@@ -11,6 +11,8 @@ struct TimeCut {
   let end: LogIndex
   /// nil unless a clock was set back by more than skew explains.
   let note: String?
+  /// Whether the cut lies before the clock was set back, so that the newest piece may have an earlier time.
+  private(set) var precedesSetBack = false
 
   /// nil if no piece reaches the time.
   init?(at time: Timestamp, in pieces: [ArchiveIndex.Piece]) {
@@ -24,7 +26,9 @@ struct TimeCut {
       guard step > 0, all[position].until < max(time, all[chosen].until) else { continue }
       let again = all[position...].firstIndex { $0.until >= time } ?? all.count - 1
       let isLarge = all[position].until.believable < all[position - 1].until
-      let wasBehind = isLarge && Self.advance(to: again, in: all) >= step && Self.advance(to: chosen, in: all) < step
+      let lacksLaterPassage = all[again].until < time || Self.advance(to: again, in: all) >= step
+      let wasBehind = isLarge && lacksLaterPassage && Self.advance(to: chosen, in: all) < step
+      precedesSetBack = wasBehind
       if !wasBehind { chosen = again }
       guard isLarge else { continue }
       note =

@@ -50,6 +50,15 @@ import Testing
       ])
   }
 
+  @Test func `A moment can be restored while the clock is set back before it`() throws {
+    let behind = index(bases: [(1..<3, 9000), (1..<9, 100)], pieces: [(1..<5, 9000), (4..<7, 9010), (6..<9, 100)])
+    let backup = try behind.backup(at: time(9005))
+    #expect(backup.end == LogIndex(7) && backup.base.time == time(9000) && backup.note != nil)
+    // This clock has only leapt over the time, which is yet to come.
+    let ahead = index(bases: [(1..<3, 100)], pieces: [(1..<5, 100), (4..<7, 9010), (6..<9, 120)])
+    #expect(throws: ArchiveError.self) { try ahead.backup(at: time(130)) }
+  }
+
   @Test func `A gap is never passed over in silence`() throws {
     let index = index(bases: [(1..<3, 5)], pieces: [(1..<5, 10), (7..<9, 30)])
     #expect(index.gap(from: LogIndex(1)) == LogIndex(5)..<LogIndex(7))
