@@ -147,8 +147,17 @@ import Testing
     #expect(!node.history.adjusting(hold).isInForce(at: node.clock))
   }
 
-  @Test func `A machine that sleeps every night keeps a bounded history, and its records still age`() throws {
-    let node = Node((0..<120).flatMap { _ in [Event.write, .run(8), .sleep(16)] })
+  @Test(arguments: ["sleeps", "is set back", "boots in 1970"])
+  func `A clock that steps every day leaves a bounded history, and records still age`(habit: String) {
+    var node = Node([])
+    for _ in 0..<120 {
+      for event in [Event.write, .run(8)] { node.apply(event) }
+      switch habit {
+      case "sleeps": node.apply(.sleep(16))
+      case "is set back": node.apply(.set(node.error - 1))
+      default: for event in [Event.restart(error: -node.trueHours), .set(0)] { node.apply(event) }
+      }
+    }
     #expect(node.history.entry.byteCount < 2048)
     for (days, write) in zip(1..., node.writes.reversed()) {
       #expect((days * 6...days * 8).contains(hours(node.ages.age(of: write.stamp))), "after \(days) days")

@@ -22,8 +22,8 @@ extension ClockHistory {
     holdEnd = rows[0][2]
     holdShift = rows[0][3]
     spans = rows.dropFirst().map { Span(first: $0[0], last: $0[1], elapsed: $0[2], running: $0[3]) }
-    for span in spans where span.first < 0 || span.running < 0 || span.running > span.elapsed { return nil }
-    for span in spans where span.elapsed > span.last - span.first { return nil }
+    guard spans.allSatisfy({ 0 <= $0.first && $0.first <= $0.last && 0 <= $0.running && $0.running <= $0.elapsed })
+    else { return nil }
   }
 
   /// The entry that stores the history. The cluster must have ``Feature/clockHistory``.

@@ -10,6 +10,7 @@ package struct ClockHistory: Hashable, Sendable {
     var first: Int64
     var last: Int64
     /// The time that counts toward ages. If it is less than the span's length, the end of the span does not count.
+    /// It can also be more, by the time of later spans that were dropped or joined.
     var elapsed: Int64
     /// The part of `elapsed` for which the cluster is known to have run.
     var running: Int64
@@ -122,6 +123,10 @@ package struct ClockHistory: Hashable, Sendable {
     spans.append(span)
     if spans[spans.count - 2].continues(with: span) { return join(at: spans.count - 2) }
     guard spans.count > Self.maximumSpans else { return }
+    // A machine that boots with the same wrong date each time must not have that joined with the right ones.
+    if let index = spans.indices.dropFirst().first(where: isShownAgain) {
+      return credit(spans.remove(at: index), before: index)
+    }
     var age: Int64 = 1
     var best = (index: 0, share: Double.infinity)
     for index in spans.indices.dropLast(2).reversed() {
@@ -134,13 +139,33 @@ package struct ClockHistory: Hashable, Sendable {
 
   /// No age grows by joining two spans.
   private mutating func join(at index: Int) {
-    let earlier = spans.remove(at: index)
-    if spans[index].first >= earlier.last {
-      spans[index].elapsed += earlier.elapsed
-      spans[index].running += earlier.running
-    }
+    var earlier = spans.remove(at: index)
+    let lead = max(0, spans[index].first - earlier.first)
+    spans[index].elapsed += min(lead, earlier.elapsed)
+    spans[index].running += min(lead, earlier.running)
+    earlier.elapsed -= min(lead, earlier.elapsed)
+    earlier.running -= min(lead, earlier.running)
+    credit(earlier, before: index)
     spans[index].first = min(spans[index].first, earlier.first)
     spans[index].last = max(spans[index].last, earlier.last)
+  }
+
+  /// Keeps a span's time in the ages of all that came before it.
+  private mutating func credit(_ span: Span, before index: Int) {
+    guard index > 0 else { return }
+    spans[index - 1].elapsed += span.elapsed
+    spans[index - 1].running += span.running
+  }
+
+  private func isShownAgain(_ index: Int) -> Bool {
+    spans.indices.dropFirst(index + 1).map(times).contains { $0 ~= spans[index].first && $0 ~= spans[index].last }
+  }
+
+  /// Clocks differ a little after a step, and a cluster runs on for a while after its last entry.
+  private func times(ofSpan index: Int) -> ClosedRange<Int64> {
+    let span = spans[index]
+    let followsStep = index > 0 && spans[index - 1].last != span.first
+    return span.first - (followsStep ? Self.toleranceMicroseconds : 0)...span.last + Self.intervalMicroseconds
   }
 
   // MARK: Ages
@@ -169,12 +194,10 @@ package struct ClockHistory: Hashable, Sendable {
     // A time that no span has belongs to the nearest one below it.
     var nearest: Int?
     for index in spans.indices.reversed() {
-      let span = spans[index]
-      // Clocks differ a little after a step, and a cluster runs on for a while after its last entry.
-      let followsStep = index > 0 && spans[index - 1].last != span.first
-      guard span.first - (followsStep ? Self.toleranceMicroseconds : 0) <= upper else { continue }
-      if lower <= span.last + Self.intervalMicroseconds { return index }
-      if nearest.map({ spans[$0].last < span.last }) ?? true { nearest = index }
+      let shown = self.times(ofSpan: index)
+      guard shown.lowerBound <= upper else { continue }
+      if lower <= shown.upperBound { return index }
+      if nearest.map({ spans[$0].last < spans[index].last }) ?? true { nearest = index }
     }
     return nearest ?? 0
   }
