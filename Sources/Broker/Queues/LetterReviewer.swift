@@ -29,12 +29,12 @@ final class LetterReviewer {
     var passed: [PartitionNumber: Range<Offset>] = [:]
     var notes: [String: QueueNotes] = [:]
 
-    func sources(in topic: CatalogTopic, of queue: String) -> [PartitionNumber: OpenLetters.Source] {
+    func sources(in letterTopics: [Topic], of queue: String) -> [PartitionNumber: OpenLetters.Source] {
       let redrive = table[GroupSettings.redriveQueue(of: queue)].flatMap {
         GroupSettings($0.settings)[.owner] == GroupSettings.redriveOwner ? $0 : nil
       }
       let notes = coordinator.notes(of: GroupSettings.redriveQueue(of: queue))
-      return topic.partitions.compactMap(topics.partition).reduce(into: [:]) { sources, partition in
+      return letterTopics.flatMap(\.partitions).compactMap(topics.partition).reduce(into: [:]) { sources, partition in
         sources[partition.number] = OpenLetters.Source(
           offsets: partition.startOffset..<partition.nextOffset, redrive: redrive?.partitions[partition.number],
           skipped: notes[partition.number].skipped)
@@ -81,11 +81,14 @@ final class LetterReviewer {
       }
     }
     let target = GroupSettings(group.settings).deadLetterTopic
-    let letterTopic = target.flatMap(topics.catalogTopic(named:))
+    let current = target.flatMap(topics.catalogTopic(named:)).map { [$0.partitions[0]] } ?? []
+    let letterTopics =
+      notes.letterTopics.union(current).sorted().compactMap(topics.topic(of:))
+      + topics.deletedTopics.filter { $0.name.rawValue == target }
     // The letters of a deleted topic cannot be read, but come back if it is undeleted.
-    if letterTopic == nil, topics.deletedTopics.contains(where: { $0.name.rawValue == target }) { pass.failed = [:] }
-    let sources = pass.failed.isEmpty ? nil : letterTopic.map { pass.sources(in: $0, of: name) }
-    openLetters.update(sources: sources ?? [:], jobStarts: jobStarts)
+    if letterTopics.contains(where: { $0.deletedAt != nil }) { pass.failed = [:] }
+    openLetters.update(
+      sources: pass.failed.isEmpty ? [:] : pass.sources(in: letterTopics, of: name), jobStarts: jobStarts)
     isRunning = true
     findOpenLetters(pass)
   }

@@ -30,10 +30,32 @@ extension QueueHandle {
         if !isNamed || authority != .nothing { notes.authorities[topic.partitions[0]] = authority }
       }
     }
+    let former = self.settings.deadLetterTopic
+    if former != settings.deadLetterTopic,
+      group?.partitions.contains(where: { $0.value.totals.deadLetters > 0 }) == true,
+      let topic = (table.topicsByName + table.deletedTopics).first(where: { $0.name.rawValue == former })
+    {
+      notes.letterTopics.insert(topic.partitions[0])
+    }
     notes.record(operations, after: group?.partitions ?? [:], in: table)
     stored = notes.stored(in: stored)
     let isConfigured = result.count < operations.count || stored != group?.settings ?? [:]
     return isConfigured ? result + [.configure(user: user, settings: stored)] : result
+  }
+
+  /// A worker that finishes letters in a redrive's queue has not sent them back, so they count as skipped.
+  ///
+  /// The note is proposed within this call, and so before the acknowledgement.
+  func noteWorked(_ letters: () -> [(partition: PartitionNumber, offsets: Range<Offset>)]) throws(BrokerError) {
+    guard settings[.owner] == GroupSettings.redriveOwner else { return }
+    var refusal: BrokerError?
+    let completion: Completion = { refusal = $0 }
+    coordinator.changeNotes(of: name, completion: completion) { notes in
+      for (number, offsets) in letters() {
+        notes[number].skipped.extend(over: offsets, logStart: log.topics?.partition(number)?.startOffset ?? Offset(0))
+      }
+    }
+    if let refusal { throw refusal }
   }
 
   /// Whether naming the topic again would give the queue an authority that it lacks.
@@ -59,4 +81,8 @@ extension GroupSettings {
     guard mayTrim, isNamed || !topic.takesDeadLetters else { return .nothing }
     return self[.owner] == Self.redriveOwner ? .sentLetters : .finishedJobs
   }
+}
+
+extension AcknowledgementKind {
+  var finishesRecord: Bool { self == .accept || self == .reject }
 }

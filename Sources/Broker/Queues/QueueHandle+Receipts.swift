@@ -79,7 +79,19 @@ extension QueueHandle {
   ///
   /// - Parameter completion: gets the positions of the other verdicts, once the rest is committed.
   package func acknowledge(_ verdicts: [ReceiptVerdict], completion: @escaping (Result<[Int], BrokerError>) -> Void) {
-    do throws(BrokerError) { try check(verdicts) } catch { return completion(.failure(error)) }
+    do throws(BrokerError) {
+      try check(verdicts)
+      try noteWorked {
+        verdicts.filter { $0.kind.finishesRecord && isHeld($0) }.map {
+          ($0.receipt.partition, Range(only: $0.receipt.offset))
+        }
+      }
+    } catch { return completion(.failure(error)) }
+    acknowledgeUnchecked(verdicts, completion: completion)
+  }
+
+  /// A redrive calls this for the letters that it has received and judged itself.
+  func acknowledgeUnchecked(_ verdicts: [ReceiptVerdict], completion: @escaping (Result<[Int], BrokerError>) -> Void) {
     let isHeld = verdicts.map(isHeld)
     let parts = apply(verdicts.indices.filter { isHeld[$0] }.map { verdicts[$0] })
     var (result, remaining) = (Result<[Int], BrokerError>.success(verdicts.indices.filter { !isHeld[$0] }), parts.count)

@@ -88,6 +88,12 @@ package struct QueueHandle {
     do throws(BrokerError) {
       guard let topic = coordinator.name(of: number)?.topic else { throw .partitionDeleted }
       try gate.permit(.readTopic, on: topic, to: caller)
+      try noteWorked {
+        verdicts.filter {
+          $0.kind.finishesRecord && self.partition(number)?.core.isHeld($0.offsets, by: worker, at: now) == true
+        }
+        .map { (number, $0.offsets) }
+      }
       guard let partition = partition(number),
         verdicts.allSatisfy({ partition.core.isHeld($0.offsets, by: worker, at: now) })
       else { throw .queue(.lockEnded) }

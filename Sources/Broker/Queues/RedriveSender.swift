@@ -149,7 +149,7 @@ struct RedriveSender {
       }
     }
     let verdicts = letters.map { ReceiptVerdict($0.receipt, .accept) }
-    let ended: [Int] = try await redrive.withProgress { $0.acknowledge(verdicts, completion: $1) }
+    let ended: [Int] = try await redrive.withProgress { $0.acknowledgeUnchecked(verdicts, completion: $1) }
     result[keyPath: count] += letters.count - ended.count
   }
 }

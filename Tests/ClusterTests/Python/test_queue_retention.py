@@ -66,6 +66,22 @@ class Retention(Case):
         queue.delete()
         self.assert_starts({purged: 5})
 
+    def test_failed_jobs_outlast_a_worker_on_the_redrive_and_a_change_of_the_dead_letter_topic(self):
+        queues = worked, moved, recreated = [self.create(self.filled(3)) for _ in range(3)]
+        self.node.logctl("queues", "redrive", worked.name)
+        for queue in queues:
+            queue.settle(queue.take())
+            self.reject(queue, queue.take(2))
+        progress = HTTPQueue(self.node, f"{worked.name}.redrive")
+        progress.settle(progress.take(2))
+        self.node.logctl("queues", "alter", moved.name, "--no-dead-letters")
+        self.assert_starts({recreated.name: 1})
+        self.node.logctl("topics", "delete", f"{recreated.name}.dead", "--yes")
+        self.node.logctl("topics", "create", f"{recreated.name}.dead")
+        # The trim takes effect with a review of all queues' letters.
+        self.trim(f"{moved.name}.dead", 1)
+        self.assert_starts({worked.name: 1, f"{worked.name}.dead": 0, moved.name: 2, recreated.name: 1})
+
     def test_a_group_keeps_what_it_has_not_read_also_in_an_added_partition(self):
         topic = self.filled(100)
         self.node.admin("Groups/CommitOffsets", group="billing", topic=topic, offsets={"0": 10})

@@ -38,9 +38,12 @@ package struct QueueNotes: Hashable, Sendable {
   private static let prefix = "proglog.internal.retention."
   private static let topicPrefix = prefix + "topic."
   private static let partitionPrefix = prefix + "partition."
+  private static let letterTopicPrefix = prefix + "letters."
 
   /// A topic goes by its first partition. It is missing if an earlier release has brought the queue into it.
   package var authorities: [PartitionNumber: Authority] = [:]
+  /// The first partitions of the queue's former dead-letter topics, whose letters still keep their jobs.
+  package var letterTopics: Set<PartitionNumber> = []
   private var partitions: [PartitionNumber: Partition] = [:]
 
   package subscript(number: PartitionNumber) -> Partition {
@@ -56,6 +59,7 @@ package struct QueueNotes: Hashable, Sendable {
         name.hasPrefix(prefix) ? UInt32(name.dropFirst(prefix.count)).map { PartitionNumber($0) } : nil
       }
       if let number = number(after: Self.topicPrefix) { authorities[number] = Authority(rawValue: text) ?? .nothing }
+      if let number = number(after: Self.letterTopicPrefix) { letterTopics.insert(number) }
       if let number = number(after: Self.partitionPrefix) { self[number] = Partition(text) }
     }
   }
@@ -65,11 +69,13 @@ package struct QueueNotes: Hashable, Sendable {
     var stored = settings.filter { !Self.isNote($0.key) }
     for (number, authority) in authorities { stored["\(Self.topicPrefix)\(number.rawValue)"] = authority.rawValue }
     for (number, note) in partitions { stored["\(Self.partitionPrefix)\(number.rawValue)"] = note.text }
+    for number in letterTopics { stored["\(Self.letterTopicPrefix)\(number.rawValue)"] = "true" }
     return stored
   }
 
   package mutating func removeAll(where isGone: (PartitionNumber) -> Bool) {
     authorities = authorities.filter { !isGone($0.key) }
+    letterTopics = letterTopics.filter { !isGone($0) }
     partitions = partitions.filter { !isGone($0.key) }
   }
 }
