@@ -47,7 +47,7 @@ package struct HeldSpace: Sendable {
       return "\(reader) has not read offset \(offset): start its consumers, or delete the group"
     case .skipped(_, let end):
       return "\(subject) has skipped records from offset \(offset): "
-        + "reset the queue to run them, or delete them with \(trim(before: end))"
+        + "delete them with \(trim(before: end)), or reset the queue, which also repeats all later jobs"
     case .notSentBack:
       return "\(subject) has not sent back the letter at offset \(offset): "
         + "redrive the letter's own queue, or delete it with \(trim(before: offset.advanced(by: 1)))"

@@ -22,6 +22,9 @@ extension QueueCoordinator {
             $0.value.partitions[number]?.start ?? progress.start >= progress.start
           } == true
         }
+        // The totals leave out markers and holes, which must not stop a queue that had no way to skip.
+        let isPlain = settings.start == .earliest && progress.totals.dropped == 0 && topic.settings.followsQueues
+        if isPlain, settings[.owner] != GroupSettings.redriveOwner { continue }
         let skips = progress.possibleSkips(
           startedAtEarliest: settings.start == .earliest,
           deletedAtOnce: topic.settings.followsQueues && topic.settings.retentionMilliseconds == nil && isSlowest)

@@ -57,7 +57,12 @@ extension QueueHandle {
   ///
   /// - Parameter edits: nil returns a setting to its default.
   package func configure(_ edits: [String: String?], onlyValidates: Bool = false, completion: @escaping Completion) {
-    submit(auditing: onlyValidates ? nil : "change settings of group \(name)", completion) { () throws(BrokerError) in
+    // A new owner, such as a resource that adopts the queue, sets it up in its topics as a creator does.
+    let isAdopted = !onlyValidates && edits[GroupSetting.owner.rawValue].flatMap(\.self) != nil
+    let group = isAdopted ? coordinator.stored(name) : nil
+    let topics = group.map(coordinator.topics)?.filter { $0.deletedAt == nil }.map(\.name.rawValue) ?? []
+    submit(auditing: onlyValidates ? nil : "change settings of group \(name)", naming: topics, completion) {
+      () throws(BrokerError) in
       let new = try edited(edits)
       return onlyValidates ? [] : [.configure(user: user, settings: new.stored)]
     }

@@ -64,9 +64,14 @@ extension DerivedState {
     var kept: [PartitionNumber: KeptJob] = [:]
     for (number, positions) in positions {
       let start = topics.partition(number)?.startOffset ?? Offset(0)
-      let all = positions.flatMap(\.needs) + unread[number, default: []] + positions.endOfFinished(from: start)
+      let needs = positions.flatMap(\.needs) + unread[number, default: []]
+      let all = needs + positions.endOfFinished(from: start)
       kept[number] = all.map { KeptJob(max(start, $0.offset), $0.reason) }
         .min { ($0.offset, $0.reason) < ($1.offset, $1.reason) }
+      // Users are advised to trim up to that end, which must take nothing that somebody needs.
+      if case .skipped(let queue, let end)? = kept[number]?.reason {
+        kept[number]?.reason = .skipped(queue: queue, end: needs.map(\.offset).reduce(end, min))
+      }
     }
     return kept
   }
