@@ -147,6 +147,13 @@ import Testing
     #expect(!node.history.adjusting(hold).isInForce(at: node.clock))
   }
 
+  @Test func `A jump that is undone does not lengthen the hold after a restore`() {
+    var node = Node([.hold(24)])
+    node.hold = node.hold.map { RetentionHold(.restored, until: $0.until) }
+    for event in [Event.set(720), .set(0), .run(24)] { node.apply(event) }
+    #expect(node.hold.map(node.history.adjusting)?.isInForce(at: node.clock) == false)
+  }
+
   @Test(arguments: ["sleeps", "is set back", "boots in 1970"])
   func `A clock that steps every day leaves a bounded history, and records still age`(habit: String) {
     var node = Node([])

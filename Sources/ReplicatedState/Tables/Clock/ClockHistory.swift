@@ -217,8 +217,9 @@ package struct ClockHistory: Hashable, Sendable {
     // A restored node sets its hold before it leads, and so by the clock that has gone back.
     let isByNewClock =
       hold.state == .restored && hold.end <= time.advanced(by: .seconds(RetentionHold.defaultSeconds)).believable
-    guard step > 0 || !isByNewClock else { return }
-    holdShift = min(max(holdShift + step, -Timestamp.latestMicroseconds), Timestamp.latestMicroseconds)
+    // Even then, the step takes back what earlier steps have added.
+    let leastShift = isByNewClock ? min(holdShift, 0) : -Timestamp.latestMicroseconds
+    holdShift = min(max(holdShift + step, leastShift), Timestamp.latestMicroseconds)
   }
 }
 
