@@ -31,6 +31,7 @@ struct DeadLetterTests {
     #expect(bare?.copy == nil)
     #expect(bare?.isAbout(record("earlier", at: 4)) == true)
     #expect(bare?.isAbout(record("later", at: 6)) == false)
+    #expect(bare?.isAbout(record("ahead", at: 6), isInOlderTopic: true) == true)
     #expect(letter(whole, group: "other") == nil)
     #expect(letter(whole, partition: "-1") == nil)
     #expect(DeadLetter(whole, queue: "q") == nil)

@@ -89,8 +89,11 @@ struct RedriveSender {
         }
         original = window?.items(in: Range(only: offset)).first?.record
       }
+      // Partitions are numbered in the order of their creation.
+      let isOlder = source.partitions[0] < item.delivery.receipt.partition
       let action = mode.action(
-        isInTopic: original.map(item.letter.isAbout) == true, hasCopy: item.letter.copy != nil,
+        isInTopic: original.map { item.letter.isAbout($0, isInOlderTopic: isOlder) } == true,
+        hasCopy: item.letter.copy != nil,
         isCompacted: source.settings.needsKeys)
       actions[action, default: []].append(item)
       if .now >= deadline { break }

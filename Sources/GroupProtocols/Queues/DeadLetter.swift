@@ -39,8 +39,11 @@ package struct DeadLetter: Sendable {
   }
 
   /// Whether the record at the letter's offset is its job. A new topic of the same name has other records there.
-  package func isAbout(_ record: TopicRecord) -> Bool {
-    guard let copy else { return record.timestamp.milliseconds <= time.milliseconds }
+  ///
+  /// - Parameter isInOlderTopic: whether the record's topic is older than the letter's partition. That rules out a
+  ///   new topic, whatever timestamps a producer or a wrong clock has given.
+  package func isAbout(_ record: TopicRecord, isInOlderTopic: Bool = false) -> Bool {
+    guard let copy else { return isInOlderTopic || record.timestamp.milliseconds <= time.milliseconds }
     return copy.key == record.key && copy.value == record.value
   }
 }
