@@ -49,7 +49,7 @@ import Yams
     #expect(Self.missing(schema, in: values, values["definitions"] ?? [:]) == [])
   }
 
-  private static func document(_ path: String) throws -> JSONValue {
+  static func document(_ path: String) throws -> JSONValue {
     try JSONValue(yaml: String(contentsOf: manifests.appending(path: path), encoding: .utf8))
   }
 

@@ -157,7 +157,7 @@ extension InMemoryCluster {
       if let conditions { content["status"]?["conditions"] = .array(conditions) }
       // Made of uids, and moving with every record.
       let members = content[path: "status", "members"]?.array?.map { member in
-        (Member.volatileFields + ["incarnation"]).reduce(into: member) { $0[$1] = nil }
+        ["matchIndex", "commitIndex", "lag", "incarnation"].reduce(into: member) { $0[$1] = nil }
       }
       if let members { content["status"]?["members"] = .array(members) }
       content["status"]?["clusterID"] = nil

@@ -260,7 +260,7 @@ import Testing
     cluster.apply(spec: ["tls": ["mode": "Managed"]])
     let observation = Observation(resource: try #require(cluster[.progLog, "log"]))
     let planner = subject.reconciler.planner
-    let status = planner.status(planner.assess(observation), steps: [], now: "")
+    let status = planner.status(planner.assess(observation), steps: [], now: "").json
     #expect(status["certificates"] == nil)
     #expect(status["tlsMode"] == "Managed")
   }

@@ -30,7 +30,7 @@ import Testing
     let planner = subject.reconciler.planner
     let assessment = planner.assess(observation)
     let steps = planner.plan(assessment)
-    return (planner.status(assessment, steps: steps, now: "")["recovery"], steps)
+    return (planner.status(assessment, steps: steps, now: "").json["recovery"], steps)
   }
 
   @Test("a survivor that knows nothing to be committed after its restart offers all that it has")

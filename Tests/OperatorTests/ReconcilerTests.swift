@@ -101,12 +101,12 @@ import Tracing
     let planner = Planner(defaults: OperatorUnderTest.defaults)
     var observation = Observation(resource: try #require(cluster[.progLog, "log"]))
     let steps = planner.steps(observation)
-    let first = planner.status(planner.assess(observation), steps: steps, now: "2024-01-01T00:00:00Z")
+    let first = planner.status(planner.assess(observation), steps: steps, now: "2024-01-01T00:00:00Z").json
     observation.resource.content["status"] = first
     let assessment = planner.assess(observation)
     let refused = planner.refuse(.unknownMember, ObjectReference(type: .progLog, name: "log"), because: "x")
-    #expect(planner.status(assessment, steps: steps, now: "2024-01-02T00:00:00Z") == first)
-    let failed = planner.status(assessment, steps: [refused], now: "2024-01-03T00:00:00Z")
+    #expect(planner.status(assessment, steps: steps, now: "2024-01-02T00:00:00Z").json == first)
+    let failed = planner.status(assessment, steps: [refused], now: "2024-01-03T00:00:00Z").json
     let times = failed["conditions"]?.array?.map { $0["lastTransitionTime"]?.string }
     #expect(times == Array(repeating: "2024-01-03T00:00:00Z", count: 3))
   }

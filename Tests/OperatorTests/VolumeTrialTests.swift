@@ -110,6 +110,7 @@ import Testing
       observation.answers[pod] = .report(report)
     }
     let status = subject.reconciler.planner.status(subject.reconciler.planner.assess(observation), steps: [], now: "")
+      .json
     let conditions = KubernetesObject(["status": status])
     #expect(conditions.condition("Ready")?["reason"] == "ArchiveFailing")
     #expect(conditions.condition("Degraded")?["message"]?.string?.hasSuffix("the bucket does not exist") == true)
@@ -128,14 +129,16 @@ import Testing
         observation.answers[pod] = .report(report)
       }
       let planner = subject.reconciler.planner
-      observation.resource.content["status"] = planner.status(planner.assess(observation), steps: [], now: "")
+      observation.resource.content["status"] = planner.status(planner.assess(observation), steps: [], now: "").json
       return observation.resource.status
     }
     var status = try nextStatus(restorableUntil: nil)
     #expect(status[path: "archive", "remote", "bytes"] == 5000)
     func refusal(of spec: JSONValue) throws -> String? {
       let spec = try ProgLogSpec(of: KubernetesObject(["metadata": ["name": "log"], "spec": spec]))
-      do { try Planner.checkRemoteRecords(spec, status: status) } catch { return error.description }
+      do { try Planner.checkRemoteRecords(spec, status: LogStatus(json: status) ?? LogStatus()) } catch {
+        return error.description
+      }
       return nil
     }
     let other: JSONValue = ["archive": ["url": "s3://backups/log"]]

@@ -18,12 +18,6 @@ enum RouteKind: String, CaseIterable, Sendable {
 
   /// The value of the operator's chart that grants the permissions for it.
   var chartValue: String { self == .ingress ? "rbac.ingresses" : "rbac.tlsRoutes" }
-
-  /// `status.routeKinds`: kinds of which the log may still have objects. No cache holds routes, so this is how they are found after
-  /// the spec has dropped them.
-  static func recorded(in resource: KubernetesObject) -> [RouteKind] {
-    (resource.status["routeKinds"]?.array ?? []).compactMap { $0.string.flatMap(RouteKind.init(rawValue:)) }
-  }
 }
 
 /// How the API server answered when an optional kind was listed.

@@ -64,14 +64,14 @@ struct CertificatesInUse {
 
 extension CertificatesInUse {
   /// `status.certificates`: when what is in use ends, and how far a roll of the authority's key is; nil without TLS.
-  var status: JSONValue? {
+  var status: StatusObject<LogSchema.Certificates>? {
     switch source {
     case .none: return nil
     case .managed(let managed):
       let state = managed.state
       var status = Self.expiries(state.authority.issuer.map { [$0.certificate] } ?? [], state.leaves)
-      status["rollStage"] = state.authority.stage.rollStage.map { .string($0) }
-      status["lastRoll"] = state.authority.token.isEmpty ? nil : .string(state.authority.token)
+      status.rollStage = state.authority.stage.rollStage
+      status.lastRoll = state.authority.token.isEmpty ? nil : state.authority.token
       return status
     case .copied(let copied): return Self.expiries(copied.authorities, copied.leaves)
     }
@@ -92,10 +92,12 @@ extension CertificatesInUse {
     return times.filter { $0 > observation.time }.min()
   }
 
-  private static func expiries(_ authorities: [Certificate], _ leaves: [Certificate]) -> JSONValue {
-    var status: JSONValue = .object([:])
-    status["authorityExpiry"] = authorities.map(\.notValidAfter).min().map { .string(DateText.text($0)) }
-    status["earliestExpiry"] = leaves.map(\.notValidAfter).min().map { .string(DateText.text($0)) }
+  private static func expiries(
+    _ authorities: [Certificate], _ leaves: [Certificate]
+  ) -> StatusObject<LogSchema.Certificates> {
+    var status = StatusObject<LogSchema.Certificates>()
+    status.authorityExpiry = authorities.map(\.notValidAfter).min().map { DateText.text($0) }
+    status.earliestExpiry = leaves.map(\.notValidAfter).min().map { DateText.text($0) }
     return status
   }
 }

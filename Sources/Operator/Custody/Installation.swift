@@ -3,7 +3,7 @@ import KubernetesClient
 /// An installation of the operator: all processes that run for one Lease, of which one acts. `status.operator` of a ProgLog names the one
 /// that serves it, so that no other does.
 struct Installation: Sendable, Hashable, CustomStringConvertible {
-  static let statusField = "operator"
+  static let statusField = LogSchema().installation.key
 
   var lease: ObjectKey
 
@@ -18,7 +18,7 @@ struct Installation: Sendable, Hashable, CustomStringConvertible {
 
   /// The one that a ProgLog names. Text that names none is nobody's.
   init?(serving resource: KubernetesObject) {
-    guard let text = resource.status[Self.statusField]?.string else { return nil }
+    guard let text = LogStatus(of: resource).installation else { return nil }
     self.init(text)
   }
 

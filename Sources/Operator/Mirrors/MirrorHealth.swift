@@ -46,10 +46,11 @@ struct MirrorHealth: Error, Hashable {
   /// Whether a ProgLogMirror's copier has yet to show which of the selected topics the source lacks.
   static func mayYetCreateTopics(_ mirror: KubernetesObject) -> Bool {
     guard !mirror.isBeingDeleted else { return false }
-    guard mirror.status["observedGeneration"]?.integer == mirror.generation else { return true }
-    let topics = mirror.status["topics"]?.integer ?? 0
-    if topics > 0, mirror.status["promotedTopics"]?.integer == topics { return false }
-    return mirror.condition("Ready")?["reason"]?.string != Reason.copying.rawValue
+    let status = MirrorStatus(of: mirror)
+    guard status.observedGeneration == mirror.generation else { return true }
+    let topics = status.topics ?? 0
+    if topics > 0, status.promotedTopics == topics { return false }
+    return status.ready?.reason != Reason.copying.rawValue
   }
 
   private static func trouble(ofPod seen: MirrorObservation, time: Int64) -> MirrorHealth? {
@@ -109,18 +110,16 @@ struct MirrorHealth: Error, Hashable {
 
   /// Figures that are not known now are left out: an old lag of 0 would invite a promotion.
   func status(of seen: MirrorObservation, now: String) -> JSONValue {
-    let ready = Condition("Ready", reason == .copying || reason == .promoted, reason.rawValue, message)
-    var status: JSONValue = [
-      "observedGeneration": .integer(seen.resource.generation),
-      "conditions": [ready].status(of: seen.resource, now: now),
-    ]
-    guard case .described(let mirror) = seen.answer else { return status }
-    status["topics"] = .integer(Int64(mirror.topics))
-    status["promotedTopics"] = .integer(Int64(mirror.promotedTopics))
-    guard reason != .suspended, let report = Self.freshReport(of: mirror) else { return status }
-    if report.lagAge.map({ $0 <= Self.longestSilence }) == true { status["lag"] = .integer(report.lag) }
-    status["stalledPartitions"] = .integer(max(report.stalledPartitions, Int64(mirror.haltedPartitions)))
-    status["lateOffsets"] = .integer(report.lateOffsets)
-    return status
+    let ready = Condition(.ready, reason == .copying || reason == .promoted, reason.rawValue, message)
+    var status = MirrorStatus()
+    status.setConditions([ready], of: seen.resource, now: now)
+    guard case .described(let mirror) = seen.answer else { return status.json }
+    status.topics = Int64(mirror.topics)
+    status.promotedTopics = Int64(mirror.promotedTopics)
+    guard reason != .suspended, let report = Self.freshReport(of: mirror) else { return status.json }
+    if report.lagAge.map({ $0 <= Self.longestSilence }) == true { status.lag = report.lag }
+    status.stalledPartitions = max(report.stalledPartitions, Int64(mirror.haltedPartitions))
+    status.lateOffsets = report.lateOffsets
+    return status.json
   }
 }

@@ -39,10 +39,11 @@ extension ObjectBuilder {
     )
   }
 
-  var kafkaStatus: JSONValue {
+  var kafkaStatus: StatusObject<LogSchema.Kafka> {
     let (inside, outside) = kafkaBootstrap
-    var status: JSONValue = ["bootstrapServers": .string(inside)]
-    status["externalBootstrapServers"] = outside.map { .string($0) }
+    var status = StatusObject<LogSchema.Kafka>()
+    status.bootstrapServers = inside
+    status.externalBootstrapServers = outside
     return status
   }
 }

@@ -61,10 +61,8 @@ extension ClientAddress {
 
   /// The node on which the pod last ran: while it moves, nothing is served there, and nothing is to be rewritten for it.
   private static func recordedHost(_ ordinal: Int, _ builder: ObjectBuilder, _ observation: Observation) -> String? {
-    let member = observation.resource.status["members"]?.array?.first {
-      $0["name"]?.string == Names.pod(builder.name, ordinal)
-    }
-    guard let address = member?["address"]?.string, let colon = address.lastIndex(of: ":") else { return nil }
+    let member = observation.status.member(Names.pod(builder.name, ordinal))
+    guard let address = member?.address, let colon = address.lastIndex(of: ":") else { return nil }
     let host = address[..<colon]
     return host.hasPrefix("[") ? String(host.dropFirst().dropLast()) : String(host)
   }

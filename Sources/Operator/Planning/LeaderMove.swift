@@ -1,5 +1,3 @@
-import KubernetesClient
-
 /// When leadership is moved to the preferred zone; kept in `status.leaderZone`.
 ///
 /// A move interrupts clients for a moment. So a candidate must first be fit for a while under the same leader, each planned move is
@@ -44,20 +42,20 @@ struct LeaderMove: Hashable {
 }
 
 extension LeaderMove {
-  init(status: JSONValue?) {
-    if let pod = status?["candidate"]?.string, let term = status?["term"]?.integer {
+  init(status: StatusObject<LogSchema.LeaderZone>?) {
+    if let pod = status?.candidate, let term = status?.term {
       target = Target(pod: pod, term: term)
     }
-    due = status?["moveAt"]?.string.flatMap(OperatorClock.seconds(of:))
-    attempts = min(max(status?["attempts"]?.integer ?? 0, 0), Self.mostAttempts)
+    due = status?.moveAt?.seconds
+    attempts = min(max(status?.attempts ?? 0, 0), Self.mostAttempts)
   }
 
-  var status: JSONValue {
-    var status: JSONValue = [:]
-    status["candidate"] = target.map { .string($0.pod) }
-    status["term"] = target.map { .integer($0.term) }
-    status["moveAt"] = due.map { due in .string(OperatorClock { due }.text()) }
-    status["attempts"] = attempts == 0 ? nil : .integer(attempts)
+  var status: StatusObject<LogSchema.LeaderZone> {
+    var status = StatusObject<LogSchema.LeaderZone>()
+    status.candidate = target?.pod
+    status.term = target?.term
+    status.moveAt = due.map(StatusTime.init(seconds:))
+    status.attempts = attempts == 0 ? nil : attempts
     return status
   }
 }

@@ -1,4 +1,3 @@
-import KubernetesClient
 import ProgLogClient
 
 /// One server, as the status lists it.
@@ -41,27 +40,38 @@ struct Member: Sendable, Hashable {
   }
 
   /// - Parameter previous: what was known of it before, for what nobody can be asked about now.
-  func status(previous: JSONValue?, isClusterKnown: Bool) -> JSONValue {
-    var status: JSONValue = ["name": .string(name), "ready": .bool(isReady)]
-    status["node"] = node.map { .string($0) }
-    status["zone"] = zone.map { .string($0) }
-    status["address"] = address.map { .string($0) }
-    status["httpAddress"] = httpAddress.map { .string($0) }
+  func status(previous: StatusObject<LogSchema.Member>?, isClusterKnown: Bool) -> StatusObject<LogSchema.Member> {
+    var status = StatusObject<LogSchema.Member>()
+    status.name = name
+    status.ready = isReady
+    status.node = node
+    status.zone = zone
+    status.address = address
+    status.httpAddress = httpAddress
     guard isClusterKnown else {
       // Who the members are is not forgotten because they do not answer.
-      for field in ["role", "incarnation"] { status[field] = previous?[field] }
+      status.role = previous?.role
+      status.incarnation = previous?.incarnation
       return status
     }
-    status["role"] = role.map { .string($0.rawValue) }
-    status["incarnation"] = incarnation.map { .string($0) }
-    if isLeader { status["leader"] = true }
-    for (field, index) in [("matchIndex", matchIndex), ("commitIndex", commitIndex), ("lag", lag)] {
-      status[field] = index.map { .integer(Int64(clamping: $0)) }
-    }
+    status.role = role
+    status.incarnation = incarnation
+    if isLeader { status.leader = true }
+    status.matchIndex = matchIndex.map(Int64.init(clamping:))
+    status.commitIndex = commitIndex.map(Int64.init(clamping:))
+    status.lag = lag.map(Int64.init(clamping:))
     return status
   }
+}
 
-  /// Fields that change with every record. They are told whenever something else is, and never for their own sake: a converged
-  /// log would be written about for ever.
-  static let volatileFields = ["matchIndex", "commitIndex", "lag"]
+extension StatusObject<LogSchema.Member> {
+  /// Drops the fields that change with every record. They are written along with other changes, and never cause a
+  /// write: a converged log would be written about for ever.
+  var withoutVolatileFields: Self {
+    var member = self
+    member.matchIndex = nil
+    member.commitIndex = nil
+    member.lag = nil
+    return member
+  }
 }

@@ -6,34 +6,38 @@ extension Planner {
   private static let restorableStep: Int64 = 300
 
   /// `status.archive`. While no leader answers, which is when somebody needs it, the last one stays.
-  func describeArchive(_ situation: Situation, in status: inout JSONValue) {
-    guard situation.spec.archive != nil else { return status["archive"] = .none }
+  func describeArchive(_ situation: Situation, in status: inout LogStatus) {
+    guard situation.spec.archive != nil else { return status.archive = .none }
     guard let leader = situation.cluster.leader else { return }
-    var archive = status["archive"] ?? [:]
-    let recorded = archive["restorableUntil"]?.string.flatMap(OperatorClock.seconds(of:))
+    var archive = status.archive ?? StatusObject()
+    let recorded = archive.restorableUntil?.seconds
     if let until = leader.restorableUntil, recorded.map({ abs(until - $0) >= Self.restorableStep }) ?? true {
-      archive["restorableUntil"] = .string(OperatorClock { until }.text())
+      archive.restorableUntil = StatusTime(seconds: until)
     }
-    archive["problem"] = leader.archiveProblem.map { .string($0) }
+    archive.problem = leader.archiveProblem
     describeRemoteRecords(situation, leader, in: &archive)
-    status["archive"] = archive == [:] ? .none : archive
+    status.archive = archive.nonEmpty
   }
 
   /// Sizes move all the time too, so they are written when they have changed by a tenth.
-  private func describeRemoteRecords(_ situation: Situation, _ leader: NodeReport, in archive: inout JSONValue) {
+  private func describeRemoteRecords(
+    _ situation: Situation, _ leader: NodeReport, in archive: inout StatusObject<LogSchema.Archive>
+  ) {
     // A node that has just started has yet to count its files, so what was seen last stays.
     guard let report = leader.remote, let bucket = situation.spec.archive?.bucket else { return }
-    var remote = archive["remote"] ?? [:]
-    let sizes = [("bytes", report.bytes), ("borrowedBytes", report.borrowedBytes), ("localBytes", report.localBytes)]
-    for (field, bytes) in sizes.map({ ($0, Int64(clamping: $1)) }) {
-      guard remote[field]?.integer.map({ abs(bytes - $0) > $0 / 10 }) ?? true else { continue }
-      remote[field] = .integer(bytes)
+    var remote = archive.remote ?? StatusObject()
+    func update(_ recorded: inout Int64?, to bytes: UInt64) {
+      let bytes = Int64(clamping: bytes)
+      if recorded.map({ abs(bytes - $0) > $0 / 10 }) ?? true { recorded = bytes }
     }
-    if remote["service"]?.string != bucket.service {
-      remote["service"] = usesArchive(leader, situation) ? .some(.string(bucket.service)) : .none
+    update(&remote.bytes, to: report.bytes)
+    update(&remote.borrowedBytes, to: report.borrowedBytes)
+    update(&remote.localBytes, to: report.localBytes)
+    if remote.service != bucket.service {
+      remote.service = usesArchive(leader, situation) ? bucket.service : nil
     }
-    remote["problem"] = report.problem.map { .string($0) }
-    archive["remote"] = remote
+    remote.problem = report.problem
+    archive.remote = remote
   }
 
   /// Whether the leader runs with `spec.archive` as it is now, and that works. Only such a service is recorded, because a misspelt one
@@ -48,13 +52,13 @@ extension Planner {
 
   /// Refuses a spec with which the servers could not reach records that are only in object storage. Another `url` is no such change:
   /// they read the old folder until they have copied it. A service that fails may be replaced.
-  static func checkRemoteRecords(_ spec: ProgLogSpec, status: JSONValue) throws(InvalidSpec) {
-    guard let archive = status["archive"], let remote = archive["remote"] else { return }
+  static func checkRemoteRecords(_ spec: ProgLogSpec, status: LogStatus) throws(InvalidSpec) {
+    guard let archive = status.archive, let remote = archive.remote else { return }
     guard let wanted = spec.archive?.bucket.service else {
       throw InvalidSpec(field: "spec.archive", message: "must stay, because old records are only there: set it back")
     }
-    guard let service = remote["service"]?.string, wanted != service, archive["problem"]?.string == nil,
-      remote["problem"]?.string == nil
+    guard let service = remote.service, wanted != service, archive.problem == nil,
+      remote.problem == nil
     else { return }
     throw InvalidSpec(
       field: "spec.archive",
@@ -78,9 +82,9 @@ extension Planner {
   }
 
   /// For the conditions only: no step waits for the archive.
-  func archiveFailure(in status: JSONValue, of resource: KubernetesObject) -> Step? {
-    let backup = status[path: "archive", "problem"]?.string.map { "the backup in spec.archive is not current: \($0)" }
-    return (status[path: "archive", "remote", "problem"]?.string ?? backup).map {
+  func archiveFailure(in status: LogStatus, of resource: KubernetesObject) -> Step? {
+    let backup = status.archive?.problem.map { "the backup in spec.archive is not current: \($0)" }
+    return (status.archive?.remote?.problem ?? backup).map {
       refuse(.archiveFailing, ObjectReference(type: .progLog, name: resource.name), because: $0)
     }
   }

@@ -25,9 +25,9 @@ struct VersionRise {
     }
     guard let next = supportedBy.values.min(), next > leader.clusterVersion else { return nil }
     (present, self.next, self.supportedBy) = (leader.clusterVersion, next, supportedBy)
-    let recorded = observation.resource.status["clusterVersion"]
-    let isSame = recorded?["next"]?.integer == Int64(next)
-    since = isSame ? recorded?["nextSince"]?.string.flatMap(OperatorClock.seconds(of:)) : nil
+    let recorded = observation.status.clusterVersion
+    let isSame = recorded?.next == Int64(next)
+    since = isSame ? recorded?.nextSince?.seconds : nil
     // The offsets are those of the topic `log`, and say nothing of the other topics that later versions have.
     let isEmpty = present == 1 && leader.endOffset == 0 && leader.logEndOffset == 0
     due = (since ?? observation.time) + (isEmpty ? 0 : situation.spec.versionDelay)
@@ -49,17 +49,18 @@ extension Planner {
   }
 
   /// `status.clusterVersion`. Nothing of it moves with time alone.
-  func describeClusterVersion(_ situation: Situation, in status: inout JSONValue) {
+  func describeClusterVersion(_ situation: Situation, in status: inout LogStatus) {
     guard let present = situation.cluster.leader?.clusterVersion else {
       return
     }
-    var version: JSONValue = ["present": .integer(Int64(present))]
+    var version = StatusObject<LogSchema.ClusterVersion>()
+    version.present = Int64(present)
     if let rise = VersionRise(situation) {
       let since = rise.since ?? situation.observation.time
-      version["next"] = .integer(Int64(rise.next))
-      version["nextSince"] = .string(OperatorClock { since }.text())
-      version["nextDue"] = .string(OperatorClock { rise.due }.text())
+      version.next = Int64(rise.next)
+      version.nextSince = StatusTime(seconds: since)
+      version.nextDue = StatusTime(seconds: rise.due)
     }
-    status["clusterVersion"] = version
+    status.clusterVersion = version
   }
 }

@@ -85,17 +85,16 @@ extension Planner {
   }
 
   private func wasWaitedFor(_ pod: ObjectReference, _ situation: Situation) -> Bool {
-    (situation.observation.resource.status["plan"]?.array ?? []).contains {
-      $0["step"]?.string?.hasSuffix(" \(pod)") == true
-        && $0["reason"]?.string?.hasPrefix(Step.Reason.configurationPending.rawValue) == true
+    (situation.observation.status.plan ?? []).contains {
+      $0.step?.hasSuffix(" \(pod)") == true && $0.hasReason(.configurationPending)
     }
   }
 
   /// Users that are ready stay so: one team's change must not write the status of all others.
   private func newUsers(_ situation: Situation, waitFor because: String) -> [Step] {
     let served = situation.observation.ofTeams(.progLogUser).filter { user in
-      let ready = user.condition("Ready")
-      return ready?["status"] == "True" && ready?["observedGeneration"]?.integer == user.generation
+      let status = UserStatus(of: user)
+      return status.ready?.isTrue == true && status.readyGeneration == user.generation
     }
     let uids = Set(served.map(\.uid))
     return situation.builder.inputs.teams.accepted.filter { !uids.contains($0.uid) }.map {

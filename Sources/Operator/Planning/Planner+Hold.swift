@@ -4,7 +4,6 @@ import ProgLogClient
 /// Holds on retention and merges. The servers keep the hold; annotations name it by its end, so each takes effect once, and one that
 /// is copied to a restored log does not end that log's hold.
 extension Planner {
-  static let heldCondition = "Held"
   static let outOfSpaceReason = "HoldOutOfSpace"
 
   func hold(_ situation: Situation) -> [Step] {
@@ -36,31 +35,26 @@ extension Planner {
   }
 
   /// `status.heldUntil`. While no leader answers, the last one stays.
-  func describeHold(_ situation: Situation, in status: inout JSONValue) {
+  func describeHold(_ situation: Situation, in status: inout LogStatus) {
     guard let leader = situation.cluster.leader else { return }
-    status["heldUntil"] = leader.retention?.holdInForce.map { .string($0.endText) }
+    status.heldUntil = leader.retention?.holdInForce.map { StatusTime(seconds: $0.until) }
   }
 
   /// nil for a log that was never held.
   func held(_ assessment: Assessment) -> Condition? {
-    let previous = assessment.observation.resource.condition(Self.heldCondition)
-    guard let leader = assessment.valid?.situation.cluster.leader else {
-      return previous.map {
-        Condition(
-          Self.heldCondition, $0["status"]?.string == "True", $0["reason"]?.string ?? "", $0["message"]?.string ?? "")
-      }
-    }
+    let previous = assessment.observation.status.condition(.held)
+    guard let leader = assessment.valid?.situation.cluster.leader else { return previous }
     if let hold = leader.retention?.holdInForce {
       return Condition(
-        Self.heldCondition, true, hold.state == .restored ? "Restored" : "HoldRequested",
+        .held, true, hold.state == .restored ? "Restored" : "HoldRequested",
         "retention and merges are on hold until \(hold.endText); to end the hold, set the annotation "
           + "\(Names.resumeAnnotation) to that time")
     }
     if leader.retention?.hold?.state == .outOfSpace {
       return Condition(
-        Self.heldCondition, false, Self.outOfSpaceReason, "the hold ended early, because the volumes needed the space")
+        .held, false, Self.outOfSpaceReason, "the hold ended early, because the volumes needed the space")
     }
-    return previous.map { _ in Condition(Self.heldCondition, false, "HoldEnded", "retention and merges go on") }
+    return previous.map { _ in Condition(.held, false, "HoldEnded", "retention and merges go on") }
   }
 }
 

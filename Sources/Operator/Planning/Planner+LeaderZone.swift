@@ -27,16 +27,16 @@ extension Planner {
   }
 
   /// `status.leaderZone`.
-  func describeLeaderZone(_ situation: Situation, _ steps: [Step], in status: inout JSONValue) {
+  func describeLeaderZone(_ situation: Situation, _ steps: [Step], in status: inout LogStatus) {
     guard let zone = situation.spec.preferredLeaderZone else {
-      status["leaderZone"] = nil
+      status.leaderZone = nil
       return
     }
     let (target, message) = preference(zone, situation, steps.filter { $0.reason != .leaderZonePreferred })
     var described = situation.recordedLeaderMove.next(for: target, at: situation.observation.time).status
-    described["preferred"] = .string(zone)
-    described["message"] = .string(message)
-    status["leaderZone"] = described
+    described.preferred = zone
+    described.message = message
+    status.leaderZone = described
   }
 
   private func preference(
@@ -68,8 +68,8 @@ extension Step {
 extension Situation {
   /// Attempts for another zone do not count.
   fileprivate var recordedLeaderMove: LeaderMove {
-    let recorded = observation.resource.status["leaderZone"]
-    return LeaderMove(status: recorded?["preferred"]?.string == spec.preferredLeaderZone ? recorded : nil)
+    let recorded = observation.status.leaderZone
+    return LeaderMove(status: recorded?.preferred == spec.preferredLeaderZone ? recorded : nil)
   }
 
   fileprivate func isFitToLead(_ ordinal: Int) -> Bool {

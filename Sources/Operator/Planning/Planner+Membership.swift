@@ -77,14 +77,17 @@ extension Planner {
   }
 
   /// `status.firstMember`: on which volume the log begins, written before it does and kept.
-  func describeFirstMember(_ situation: Situation, in status: inout JSONValue) {
+  func describeFirstMember(_ situation: Situation, in status: inout LogStatus) {
     let reports = situation.cluster.reports
     guard situation.spec.restore == nil, situation.recordedFirstMember == nil, situation.recordedClusterID == nil,
       situation.cluster.clusterIDs.isEmpty,
       situation.statefulSet != nil, situation.wanted.allSatisfy({ reports[situation.podName($0)] != nil }),
       let first = reports[situation.podName(0)]?.identity
     else { return }
-    status["firstMember"] = ["name": .string(first.name), "incarnation": .string(first.incarnation)]
+    var member = StatusObject<LogSchema.FirstMember>()
+    member.name = first.name
+    member.incarnation = first.incarnation
+    status.firstMember = member
   }
 
   /// A volume of a server that the spec does not have may hold the only copies of records: a new cluster would forget it.

@@ -81,17 +81,18 @@ struct QuorumLoss: Sendable, Hashable {
   }
 
   /// `status.recovery`.
-  var status: JSONValue {
-    var status: JSONValue = [
-      "token": .string(token), "clusterID": .string(clusterID), "survivor": .string(survivor.identity.name),
-      "lastIndex": .integer(Int64(clamping: survivor.lastIndex)),
-      "message": .string(
-        "\(speaking) of the voters answer and a quorum is \(quorum). If the others will never come back, annotate the "
-          + "ProgLog with \(Names.recoverAnnotation)=\(token): \(survivor.identity.name) then continues alone, the "
-          + "others' claims are deleted, and \(cost)"),
-      "abandonedClaims": .array(otherClaims.map(JSONValue.string)),
-    ]
-    status["lostAfter"] = lostAfter.map { .integer(Int64(clamping: $0)) }
+  var status: StatusObject<LogSchema.Recovery> {
+    var status = StatusObject<LogSchema.Recovery>()
+    status.token = token
+    status.clusterID = clusterID
+    status.survivor = survivor.identity.name
+    status.lastIndex = Int64(clamping: survivor.lastIndex)
+    status.message =
+      "\(speaking) of the voters answer and a quorum is \(quorum). If the others will never come back, annotate the "
+      + "ProgLog with \(Names.recoverAnnotation)=\(token): \(survivor.identity.name) then continues alone, the "
+      + "others' claims are deleted, and \(cost)"
+    status.abandonedClaims = otherClaims
+    status.lostAfter = lostAfter.map(Int64.init(clamping:))
     return status
   }
 }
@@ -148,8 +149,8 @@ extension Situation {
 extension Situation {
   /// Returns the offer in `status.recovery` that this pod carries out, unless the recovery was started by other means.
   fileprivate func acceptedOffer(at pod: String) -> (token: String, claim: Step.RecoveryClaim)? {
-    guard let offer = observation.resource.status["recovery"], let token = offer["token"]?.string,
-      let abandoned = offer["clusterID"]?.string, let lastIndex = offer["lastIndex"]?.integer
+    guard let offer = observation.status.recovery, let token = offer.token,
+      let abandoned = offer.clusterID, let lastIndex = offer.lastIndex
     else { return nil }
     let new = QuorumLoss.newClusterID(after: abandoned, lastIndex: lastIndex)
     guard cluster.reports[pod]?.clusterID == new else { return nil }
@@ -213,7 +214,7 @@ extension Planner {
       .recover(at: survivor, claim), survivor, .recovering,
       because: "the annotation \(Names.recoverAnnotation) gives up cluster \(loss.clusterID); \(loss.cost)")
     // Record the loss first: otherwise nobody would report it if the operator died in between.
-    if situation.observation.resource.status[path: "recovery", "token"]?.string != loss.token {
+    if situation.observation.status.recovery?.token != loss.token {
       step.heldBackBy = "it must be recorded in status.recovery first"
     }
     return [step]
@@ -221,45 +222,45 @@ extension Planner {
 
   /// `status.recovery` while a quorum is lost, and `status.lastRecovery` from when one was given up. Tells the one from the other
   /// by the name of the cluster: whoever carried it out may be gone.
-  func describeRecovery(_ situation: Situation, in status: inout JSONValue) {
+  func describeRecovery(_ situation: Situation, in status: inout LogStatus) {
     let cluster = situation.cluster
-    if let pod = cluster.recoveringPod, status["recovery"]?.object != nil {
-      status["recovery"]?["message"] = .string(situation.recoveryProgress(at: pod))
+    if let pod = cluster.recoveringPod {
+      status.recovery?.message = situation.recoveryProgress(at: pod)
     }
     // Nobody can be asked; what was found before is not forgotten.
     guard !cluster.clusterIDs.isEmpty, cluster.recoveringPod == nil else { return }
-    if status["lastRecovery"]?.object != nil {
-      status["lastRecovery"]?["abandonedClaims"] = .array(situation.abandonedClaims.map(JSONValue.string))
-    }
-    let offered = status["recovery"]
+    status.lastRecovery?.abandonedClaims = situation.abandonedClaims
+    let offered = status.recovery
     // A survivor that restarts while it reads the archive is silent for a while, and its recovery is not over.
-    if cluster.leader == nil, let survivor = offered?["survivor"]?.string, cluster.reports[survivor] == nil,
-      let token = offered?["token"]?.string,
+    if cluster.leader == nil, let survivor = offered?.survivor, cluster.reports[survivor] == nil,
+      let token = offered?.token,
       situation.observation.resource.annotations[Names.recoverAnnotation]?.hasPrefix(token) == true,
       situation.ordinal(of: survivor).flatMap(situation.whyReturning) != nil
     {
       return
     }
-    status["recovery"] = QuorumLoss(situation)?.status
-    guard let offered, let abandoned = offered["clusterID"]?.string, let lastIndex = offered["lastIndex"]?.integer
+    status.recovery = QuorumLoss(situation)?.status
+    guard let offered, let abandoned = offered.clusterID, let lastIndex = offered.lastIndex
     else { return }
     let newClusterID = QuorumLoss.newClusterID(after: abandoned, lastIndex: lastIndex)
     guard cluster.clusterIDs.contains(newClusterID) else { return }
-    var done: JSONValue = [
-      "time": .string(OperatorClock { situation.observation.time }.text()), "abandonedClusterID": .string(abandoned),
-      "clusterID": .string(newClusterID), "lastIndex": .integer(lastIndex),
-    ]
-    for field in ["survivor", "lostAfter", "abandonedClaims"] { done[field] = offered[field] }
-    done["earlierClusterIDs"] = .array(situation.abandonedClusterIDs.filter { $0 != abandoned }.map(JSONValue.string))
+    var done = StatusObject<LogSchema.LastRecovery>()
+    done.time = StatusTime(seconds: situation.observation.time)
+    done.abandonedClusterID = abandoned
+    done.clusterID = newClusterID
+    done.lastIndex = lastIndex
+    done.survivor = offered.survivor
+    done.lostAfter = offered.lostAfter
+    done.abandonedClaims = offered.abandonedClaims
+    done.earlierClusterIDs = situation.abandonedClusterIDs.filter { $0 != abandoned }
     let cost = QuorumLoss.cost(
-      lastIndex: UInt64(clamping: lastIndex), lostAfter: offered["lostAfter"]?.integer.map(UInt64.init(clamping:)))
-    let kept = offered["survivor"]?.string.flatMap { cluster.reports[$0]?.recovery }
+      lastIndex: UInt64(clamping: lastIndex), lostAfter: offered.lostAfter.map(UInt64.init(clamping:)))
+    let kept = offered.survivor.flatMap { cluster.reports[$0]?.recovery }
     let exception = kept?.hasArchive == true && kept?.archiveProblem == nil ? "unless the archive had it, " : ""
     let topics = kept.map { ". Now \($0.topics)" } ?? ""
     let rest = kept?.archiveProblem.map { ". The archive may have more, which a restore would keep: \($0)" } ?? ""
-    done["message"] = .string(
+    done.message =
       "ProgLog \(situation.observation.resource.key) recovered from a lost quorum, and \(exception)\(cost)\(topics)\(rest)"
-    )
-    status["lastRecovery"] = done
+    status.lastRecovery = done
   }
 }

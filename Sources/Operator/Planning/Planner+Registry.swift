@@ -28,7 +28,7 @@ extension Situation {
 
   /// The status remembers the version while there is no leader.
   fileprivate var isTooOldForRegistry: Bool {
-    let recorded = observation.resource.status[path: "clusterVersion", "present"]?.integer
+    let recorded = observation.status.clusterVersion?.present
     guard let version = cluster.leader.map({ Int64($0.clusterVersion) }) ?? recorded else { return false }
     return version < Self.registryClusterVersion
   }

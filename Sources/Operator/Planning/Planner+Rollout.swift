@@ -26,12 +26,12 @@ extension Planner {
   private func isAsked(_ situation: Situation, _ statefulSet: KubernetesObject) -> Bool {
     let resource = situation.observation.resource
     let token = statefulSet.spec[path: "template", "metadata", "annotations", Names.restartAnnotation]?.string
-    let isLeft = (resource.status["plan"]?.array ?? []).contains { step in
-      step["step"]?.string == "change \(ObjectReference(type: .statefulSet, name: statefulSet.name))"
-        && step["reason"]?.string?.hasPrefix("\(Step.Reason.operatorChanged.rawValue):") == false
+    let isLeft = (situation.observation.status.plan ?? []).contains { step in
+      step.step == "change \(ObjectReference(type: .statefulSet, name: statefulSet.name))"
+        && !step.hasReason(.operatorChanged)
     }
     return isLeft || token != situation.builder.inputs.restartToken
-      || resource.status["observedGeneration"]?.integer != resource.generation
+      || situation.observation.status.observedGeneration != resource.generation
   }
 
   /// The step that waits for other logs' rollouts, if any. It is reported beside the steps that go ahead.
@@ -53,7 +53,7 @@ extension Planner {
 extension Situation {
   /// Whether a server has been down for longer than its pod takes to come up, or cannot be made.
   fileprivate var isDownForLong: Bool {
-    if observation.resource.condition("Ready")?["reason"]?.string == Step.Reason.podRefused.rawValue { return true }
+    if observation.status.ready?.hasReason(.podRefused) == true { return true }
     return wanted.compactMap(pod).contains { pod in
       guard !pod.isReady, let time = pod.readinessChange else { return false }
       return observation.time - time >= Self.returnGrace

@@ -59,7 +59,7 @@ extension Planner {
   }
 
   /// See ``RouteKind/recorded(in:)``.
-  func describeRoutes(_ situation: Situation, in status: inout JSONValue) {
+  func describeRoutes(_ situation: Situation, in status: inout LogStatus) {
     let observation = situation.observation
     let kinds = RouteKind.allCases.filter { kind in
       guard let type = observation.routeSupport[kind]?.type else {
@@ -69,6 +69,6 @@ extension Planner {
       return kind == situation.spec.externalKafka.route?.kind
         || observation.all(type).contains { $0.controllerUID == observation.identity.uid }
     }
-    status["routeKinds"] = kinds.isEmpty ? nil : .array(kinds.map { .string($0.rawValue) })
+    status.routeKinds = kinds.isEmpty ? nil : kinds
   }
 }

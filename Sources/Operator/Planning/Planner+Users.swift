@@ -35,7 +35,7 @@ extension [Step] {
   /// `Ready` of a ProgLogUser for which a step is left; nil if there is none.
   func condition(ofUser user: ObjectKey) -> Condition? {
     first { $0.user == user }.map {
-      Condition("Ready", false, $0.refusal == nil ? $0.reason.rawValue : "StepFailed", $0.sentence)
+      Condition(.ready, false, $0.refusal == nil ? $0.reason.rawValue : "StepFailed", $0.sentence)
     }
   }
 }

@@ -85,7 +85,7 @@ struct Planner: Sendable {
   func situation(_ observation: Observation, spec: ProgLogSpec) throws(InvalidSpec) -> Situation {
     let cluster = ClusterState(observation.answers)
     var builder = ObjectBuilder(identity: observation.identity, spec: spec, defaults: defaults)
-    try Self.checkRemoteRecords(builder.spec, status: observation.resource.status)
+    try Self.checkRemoteRecords(builder.spec, status: observation.status)
     builder.inputs.capabilities = observation.capabilities
     builder.inputs.tlsMode = Self.tlsMode(builder.spec, observation)
     builder.inputs.settingsVersion = Self.settingsVersion(builder.spec, observation)
@@ -154,7 +154,7 @@ struct Planner: Sendable {
   /// changes only while none of them runs.
   private static func tlsMode(_ spec: ProgLogSpec, _ observation: Observation) -> ProgLogSpec.TLS.Mode {
     func mode(_ text: String?) -> ProgLogSpec.TLS.Mode? { text.flatMap { ProgLogSpec.TLS.Mode(rawValue: $0) } }
-    let recorded = mode(observation.resource.status["tlsMode"]?.string)
+    let recorded = observation.status.tlsMode
     guard let statefulSet = observation.statefulSet else {
       return observation.pods.isEmpty ? spec.tls.mode : recorded ?? spec.tls.mode
     }
@@ -220,10 +220,10 @@ struct Planner: Sendable {
       let forSpec = Step(
         action: .change(desired), object: desired.reference, reason: .specChanged, because: "the spec changed")
       // A step that has to wait keeps its reason.
-      let isPlanned = (resource.status["plan"]?.array ?? []).contains {
-        $0["step"] == forSpec.status["step"] && $0["reason"] == forSpec.status["reason"]
+      let isPlanned = (observation.status.plan ?? []).contains {
+        $0.step == forSpec.status.step && $0.reason == forSpec.status.reason
       }
-      if isPlanned || resource.status["observedGeneration"]?.integer != resource.generation { return forSpec }
+      if isPlanned || observation.status.observedGeneration != resource.generation { return forSpec }
       // Members, addresses, teams' resources or the operator itself have changed.
       var body = desired.object.content
       body["metadata"] = .none

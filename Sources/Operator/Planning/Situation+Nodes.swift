@@ -30,18 +30,18 @@ extension Situation {
   func claim(_ ordinal: Int) -> KubernetesObject? { observation[.persistentVolumeClaim, Names.claim(name, ordinal)] }
 
   /// The node of a server's pod. While the pod has none, it is the last one, because the volume may be there.
-  func nodeName(_ ordinal: Int) -> String? { pod(ordinal)?.nodeName ?? lastPlace(ordinal)?["node"]?.string }
+  func nodeName(_ ordinal: Int) -> String? { pod(ordinal)?.nodeName ?? lastPlace(ordinal)?.node }
 
   /// Only recent versions of Kubernetes copy the label from the node to the pod.
   func zone(_ ordinal: Int) -> String? {
     let node = nodeName(ordinal).flatMap { observation.nodes[$0] }
-    let last = pod(ordinal)?.nodeName == nil || node?.health == .deleted ? lastPlace(ordinal)?["zone"]?.string : nil
+    let last = pod(ordinal)?.nodeName == nil || node?.health == .deleted ? lastPlace(ordinal)?.zone : nil
     return (pod(ordinal)?.labels[Names.zoneLabel] ?? node?.zone ?? last).flatMap { $0.isEmpty ? nil : $0 }
   }
 
-  private func lastPlace(_ ordinal: Int) -> JSONValue? {
+  private func lastPlace(_ ordinal: Int) -> StatusObject<LogSchema.Member>? {
     guard let claim = claim(ordinal), !claim.isBeingDeleted, claim.status["phase"] != "Pending" else { return .none }
-    return observation.resource.status["members"]?.array?.first { $0["name"]?.string == podName(ordinal) }
+    return observation.status.member(podName(ordinal))
   }
 
   func outage(_ ordinal: Int) -> NodeOutage? {

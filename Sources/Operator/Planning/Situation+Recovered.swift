@@ -3,26 +3,26 @@ import ProgLogClient
 
 /// The clusters and volumes that recoveries from a lost quorum have given up.
 extension Situation {
-  private var lastRecovery: JSONValue? { observation.resource.status["lastRecovery"] }
+  private var lastRecovery: StatusObject<LogSchema.LastRecovery>? { observation.status.lastRecovery }
 
   var abandonedClusterIDs: [String] { observation.resource.abandonedClusterIDs }
 
   /// The UIDs of the claims that the last recovery gave up. One is dropped for good when it is gone, when its server joins after all, or
   /// when that server returns with a longer log: then a person decides.
   var abandonedClaims: [String] {
-    let listed = (lastRecovery?["abandonedClaims"]?.array ?? []).compactMap(\.string)
+    let listed = lastRecovery?.abandonedClaims ?? []
     guard isRecoveredCluster else { return listed }
     let expendable = ordinals.filter { ordinal in
       guard cluster.member(podName(ordinal)) == nil else { return false }
       guard let report = report(of: podName(ordinal)) else { return true }
-      return report.clusterID == lastRecovery?["abandonedClusterID"]?.string
-        && Int64(clamping: report.lastIndex) <= (lastRecovery?["lastIndex"]?.integer ?? 0)
+      return report.clusterID == lastRecovery?.abandonedClusterID
+        && Int64(clamping: report.lastIndex) <= (lastRecovery?.lastIndex ?? 0)
     }
     return listed.filter(expendable.compactMap { claim($0)?.uid }.contains)
   }
 
   private var isRecoveredCluster: Bool {
-    cluster.leader?.clusterID.map { $0 == lastRecovery?["clusterID"]?.string } ?? false
+    cluster.leader?.clusterID.map { $0 == lastRecovery?.clusterID } ?? false
   }
 
   /// Whether the last recovery lets the operator delete a server's volume.
@@ -34,8 +34,8 @@ extension Situation {
 extension KubernetesObject {
   /// The clusters that recoveries of this ProgLog have given up, the oldest first.
   var abandonedClusterIDs: [String] {
-    let last = status["lastRecovery"]
-    let earlier = (last?["earlierClusterIDs"]?.array ?? []).compactMap(\.string)
-    return earlier + [last?["abandonedClusterID"]?.string].compactMap(\.self)
+    let last = LogStatus(of: self).lastRecovery
+    let earlier = last?.earlierClusterIDs ?? []
+    return earlier + [last?.abandonedClusterID].compactMap(\.self)
   }
 }

@@ -14,8 +14,7 @@ extension Situation {
   /// Since when pods have been running without a leader; nil if there is one, or no pod runs. In seconds since 1970.
   private var leaderlessSince: Int64? {
     guard cluster.leader == nil, !observation.answers.isEmpty else { return nil }
-    return observation.resource.status["leaderlessSince"]?.string.flatMap(OperatorClock.seconds(of:))
-      ?? observation.time
+    return observation.status.leaderlessSince?.seconds ?? observation.time
   }
 
   /// The reason why no leader answers, as a predicate of the log.
@@ -40,9 +39,9 @@ extension Situation {
   }
 
   /// The ProgLog's status remembers the time for its users, so that an election does not write each of theirs.
-  func describeTeams(in status: inout JSONValue) {
+  func describeTeams(in status: inout LogStatus) {
     let since = builder.inputs.teams.accepted.isEmpty ? nil : leaderlessSince
-    status["leaderlessSince"] = since.map { time in .string(OperatorClock { time }.text()) }
+    status.leaderlessSince = since.map(StatusTime.init(seconds:))
   }
 
   /// The `Ready` condition of a user whose credentials and rules are set up. They are useless unless the servers work.
@@ -61,7 +60,7 @@ extension Situation {
     guard hasOlderServers else { return ready }
     if spec.acl.configMap == nil, rules.contains(where: { $0.groups != nil || $0.transactionalIDs != nil }) {
       return Condition(
-        "Ready", false, Self.serversTooOld,
+        .ready, false, Self.serversTooOld,
         "servers of an earlier release refuse a user whose rules name groups or transactionalIDs: upgrade the log's image, or "
           + "remove these fields")
     }
@@ -73,15 +72,14 @@ extension Situation {
 
   private func conditionWithoutLeader(_ resource: KubernetesObject) -> Condition {
     let since = leaderlessSince
-    if let since, observation.time - since < Self.leaderlessGrace, let previous = resource.condition("Ready"),
-      let reason = previous["reason"]?.string,
-      previous["status"] == "True" || [Self.serversTooOld, Self.registryUnavailable].contains(reason)
+    if let since, observation.time - since < Self.leaderlessGrace, let previous = UserStatus(of: resource).ready,
+      previous.isTrue || [Self.serversTooOld, Self.registryUnavailable].contains(previous.reason)
     {
-      return Condition("Ready", previous["status"] == "True", reason, previous["message"]?.string ?? "")
+      return previous
     }
     let problem = spec.isHibernated ? "is hibernated" : since == nil ? "has no running server" : leaderAbsence
     return Condition(
-      "Ready", false, TeamRefusal.Reason.logNotReady.rawValue,
+      .ready, false, TeamRefusal.Reason.logNotReady.rawValue,
       "ProgLog \(observation.resource.key) \(problem): see its status")
   }
 
@@ -92,7 +90,7 @@ extension Situation {
     let more = overlaps.count > Self.overlapsNamed ? ["\(overlaps.count - Self.overlapsNamed) more"] : []
     let older = hasOlderServers ? ["servers of an earlier release still apply the limits of shorter prefixes too"] : []
     return Condition(
-      "GrantsOverlap", true, "LongestPrefixWins",
+      .grantsOverlap, true, "LongestPrefixWins",
       (Array(overlaps.prefix(Self.overlapsNamed)) + more + older).joined(separator: "; ")
         + ". If that is not intended, change the prefixes in spec.grants")
   }

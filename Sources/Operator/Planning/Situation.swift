@@ -50,17 +50,17 @@ struct Situation {
   }
 
   private var recordedMembers: [String] {
-    (observation.resource.status["members"]?.array ?? []).filter { $0["role"]?.string != nil }
-      .compactMap { $0["name"]?.string }
+    (observation.status.members ?? []).filter { $0.role != nil }
+      .compactMap { $0.name }
   }
 
   /// The cluster that this log is known to be in, from the servers or from an earlier pass.
-  var recordedClusterID: String? { observation.resource.status["clusterID"]?.string }
+  var recordedClusterID: String? { observation.status.clusterID }
 
   /// On which server, with which volume, the log was to begin.
   var recordedFirstMember: NodeIdentity? {
-    let first = observation.resource.status["firstMember"]
-    guard let name = first?["name"]?.string, let incarnation = first?["incarnation"]?.string else { return nil }
+    let first = observation.status.firstMember
+    guard let name = first?.name, let incarnation = first?.incarnation else { return nil }
     return NodeIdentity(name: name, incarnation: incarnation)
   }
 

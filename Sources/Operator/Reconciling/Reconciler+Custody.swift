@@ -26,14 +26,14 @@ extension Reconciler {
   /// Marks the ProgLog as ours. If two installations do so at once, one is refused, because the write names the
   /// resource version that was seen.
   private func mark(_ resource: KubernetesObject, logger: Logger) async throws(KubernetesError) -> KubernetesObject {
-    var status = resource.status
-    status[Installation.statusField] = installation.map { .string($0.description) }
+    var status = LogStatus(of: resource)
+    status.installation = installation?.description
     let marked = KubernetesObject([
       "apiVersion": .string(ResourceType.progLog.apiVersion), "kind": .string(ResourceType.progLog.kind),
       "metadata": [
         "name": .string(resource.name), "namespace": .string(resource.namespace),
         "resourceVersion": .string(resource.resourceVersion),
-      ], "status": status,
+      ], "status": status.json,
     ])
     let stored = try await observer.api.applyStatus(marked, as: .progLog, fieldManager: Names.fieldManager)
     observer.view.expectations.wrote(stored, as: .progLog)

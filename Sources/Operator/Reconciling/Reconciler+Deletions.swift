@@ -48,7 +48,7 @@ extension Reconciler {
     of kind: OwnedKind, for log: KubernetesObject, _ state: inout LogState, logger: Logger
   ) async throws(KubernetesError) {
     state.pendingDeletions[kind] = nil
-    guard let latest = latest(log), latest.status[kind.pendingField]?.array != nil else { return }
+    guard let latest = latest(log) else { return }
     try await write(DeletionPlan(kind).status(of: latest), of: latest, [], logger: logger)
   }
 

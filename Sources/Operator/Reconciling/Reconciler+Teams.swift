@@ -48,17 +48,18 @@ extension Reconciler {
       return  // Deleted meanwhile.
     }
     observer.view.expectations.wrote(stored, as: type)
-    if let loss = stored.status["lastLoss"], loss != resource.status["lastLoss"], let message = loss["message"]?.string
+    if let loss = TopicStatus(of: stored).lastLoss, loss != TopicStatus(of: resource).lastLoss,
+      let message = loss.message
     {
       logger.warning("\(type.kind) \(resource.key): \(message)", metadata: ["reason": "TopicLost"])
       await events.record(.warning, reason: "TopicLost", message, about: stored)
     }
-    guard let ready = stored.condition("Ready"), let reason = ready["reason"]?.string,
-      reason != resource.condition("Ready")?["reason"]?.string
-    else { return }
-    let message = ready["message"]?.string ?? ""
-    let severity = TeamStatus.severity(of: ready, after: resource.condition("Ready"))
-    let isPassing = TeamStatus.isPassing(ready, after: resource.condition("Ready"))
+    let previous = CommonStatus(of: resource).ready
+    guard let ready = CommonStatus(of: stored).ready, ready.reason != previous?.reason else { return }
+    let reason = ready.reason
+    let message = ready.message
+    let severity = TeamStatus.severity(of: ready, after: previous)
+    let isPassing = TeamStatus.isPassing(ready, after: previous)
     logger.log(
       level: severity == .warning ? .warning : isPassing ? .debug : .info, "\(type.kind) \(resource.key): \(message)",
       metadata: ["reason": "\(reason)"])

@@ -293,7 +293,7 @@ extension Reconciler {
   static let nextStepInterval = Duration.milliseconds(200)
 
   /// Returns the time after which the log itself needs another pass, even if no watch reports a change.
-  private func delay(_ planned: Planned, _ status: JSONValue, _ refusals: Refusals, hasActed: Bool) -> Duration? {
+  private func delay(_ planned: Planned, _ status: LogStatus, _ refusals: Refusals, hasActed: Bool) -> Duration? {
     let assessment = planned.assessment
     let time = assessment.observation.time
     let delays = [
@@ -405,7 +405,7 @@ extension Reconciler {
   /// Reports the remaining steps in the operator's log, the metrics and the status, and returns that status.
   private func publish(
     _ planned: Planned, _ journal: inout Journal, logger: Logger
-  ) async throws(KubernetesError) -> JSONValue {
+  ) async throws(KubernetesError) -> LogStatus {
     let observation = planned.assessment.observation
     log(journal.lines(planned: planned.steps, at: observation.time), to: logger)
     let status = planner.status(planned.assessment, steps: planned.steps, now: now())
@@ -414,29 +414,27 @@ extension Reconciler {
     return status
   }
 
-  private func measure(_ assessment: Assessment, _ steps: [Step], _ status: JSONValue) {
+  private func measure(_ assessment: Assessment, _ steps: [Step], _ status: LogStatus) {
     guard let situation = assessment.valid?.situation else { return }
     var expiries: [String: Int64] = [:]
-    for (kind, field) in [("authority", "authorityExpiry"), ("leaf", "earliestExpiry")] {
-      expiries[kind] = status[path: "certificates", field]?.string.flatMap(OperatorClock.seconds(of:))
-    }
+    expiries["authority"] = status.certificates?.authorityExpiry.flatMap(OperatorClock.seconds(of:))
+    expiries["leaf"] = status.certificates?.earliestExpiry.flatMap(OperatorClock.seconds(of:))
     expiries["kafka-external"] = situation.externalCertificateExpiry
-    let ready = status["conditions"]?.array?.first { $0["type"]?.string == "Ready" }
     metrics.record(
-      LogMetrics.Sample(situation, steps: steps, isReady: ready?["status"]?.string == "True", expiries: expiries),
+      LogMetrics.Sample(situation, steps: steps, isReady: status.ready?.isTrue == true, expiries: expiries),
       of: assessment.observation.resource.key)
   }
 
   func write(
-    _ status: JSONValue, of resource: KubernetesObject, _ steps: [Step], logger: Logger
+    _ status: LogStatus, of resource: KubernetesObject, _ steps: [Step], logger: Logger
   ) async throws(KubernetesError) {
-    guard Planner.isChanged(status, after: resource.status) else { return }
+    guard Planner.isChanged(status, after: LogStatus(of: resource)) else { return }
     // A person may have given it to another operator since the pass began.
     let holder = view.object(.progLog, resource.key).flatMap { Installation(serving: $0) }
     guard holder == Installation(serving: resource) else { return }
     let object = KubernetesObject([
       "apiVersion": .string(ResourceType.progLog.apiVersion), "kind": .string(ResourceType.progLog.kind),
-      "metadata": ["name": .string(resource.name), "namespace": .string(resource.namespace)], "status": status,
+      "metadata": ["name": .string(resource.name), "namespace": .string(resource.namespace)], "status": status.json,
     ])
     let stored: KubernetesObject
     do {
@@ -455,10 +453,10 @@ extension Reconciler {
 
   /// Every topic and queue may have lost something, and their teams do not see the log's status.
   private func reportRecovery(of log: KubernetesObject, logger: Logger) async {
-    guard let message = log.status[path: "lastRecovery", "message"]?.string else { return }
+    guard let message = LogStatus(of: log).lastRecovery?.message else { return }
     logger.warning("\(message)")
     let resources = [ResourceType.progLogTopic, .progLogQueue].flatMap { view.children($0, of: log.key) }
-    for object in [log] + resources.filter({ ($0.status["id"] ?? $0.status["queue"]) != nil }) {
+    for object in [log] + resources.filter({ (TopicStatus(of: $0).id ?? QueueStatus(of: $0).queue) != nil }) {
       await events.record(.warning, reason: "Recovered", message, about: object)
     }
   }
@@ -467,7 +465,9 @@ extension Reconciler {
   private func report(
     from old: KubernetesObject, to new: KubernetesObject, _ steps: [Step], logger: Logger
   ) async {
-    let known = Set(old.status["plan"]?.array ?? [])
+    let previous = LogStatus(of: old)
+    let status = LogStatus(of: new)
+    let known = Set(previous.plan ?? [])
     for step in steps where step.isRefused && step.isOfLog && !known.contains(step.status) {
       logger.log(
         level: step.reason == .quorumLost ? .error : .warning, "\(step.object) needs attention",
@@ -475,21 +475,22 @@ extension Reconciler {
     }
     if old.abandonedClusterIDs != new.abandonedClusterIDs { await reportRecovery(of: new, logger: logger) }
     // A planned restart makes the log unready too.
-    let isWaitingForPod = new.condition("Ready")?["reason"]?.string == Step.Reason.podNotReady.rawValue
-    let degraded = new.condition("Degraded")
+    let isWaitingForPod = status.ready?.hasReason(.podNotReady) == true
+    let degraded = status.condition(.degraded)
     let isExpected =
-      degraded?["status"] == "True"
-      ? isWaitingForPod && !steps.contains(where: \.isFailure) : degraded?["reason"]?.string == Planner.expectedReason
-    for type in ["Ready", "Degraded", Planner.heldCondition, "GrantsOverlap"] {
-      guard let condition = new.condition(type), let reason = condition["reason"]?.string else { continue }
-      let (before, after) = (old.condition(type)?["status"]?.string ?? "False", condition["status"]?.string)
-      let isSameReason = old.condition(type)?["reason"]?.string == reason
-      guard before != after || (type != "Ready" && after == "True" && !isSameReason) else { continue }
+      degraded?.isTrue == true
+      ? isWaitingForPod && !steps.contains(where: \.isFailure) : degraded?.reason == Planner.expectedReason
+    for type in [Condition.Kind.ready, .degraded, .held, .grantsOverlap] {
+      guard let condition = status.condition(type) else { continue }
+      let reason = condition.reason
+      let message = condition.message
+      let before = previous.condition(type)
+      let hasTurned = condition.isTrue != (before?.isTrue ?? false)
+      guard hasTurned || (type != .ready && condition.isTrue && reason != before?.reason) else { continue }
       let isGood =
-        type == "Ready" ? after == "True" || isExpected : after != "True" && reason != Planner.outOfSpaceReason
-      let message = condition["message"]?.string ?? ""
+        type == .ready ? condition.isTrue || isExpected : !condition.isTrue && reason != Planner.outOfSpaceReason
       logger.log(
-        level: isGood ? .notice : .warning, "\(type) is \(after ?? "Unknown")",
+        level: isGood ? .notice : .warning, "\(type.rawValue) is \(condition.statusText)",
         metadata: ["reason": "\(reason)", "because": "\(message)"])
       await events.record(
         isGood ? .normal : .warning, reason: reason, message, about: new, annotations: Self.pass(logger))

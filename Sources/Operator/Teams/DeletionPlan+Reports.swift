@@ -11,15 +11,30 @@ extension DeletionPlan {
   }
 
   /// Returns the status of a log with this plan's pending deletions.
-  func status(of log: KubernetesObject) -> JSONValue {
-    let entries = pending.map { deletion in
-      JSONValue.object([
-        kind.rawValue: .string(deletion.name), "resource": .string("\(deletion.resource)"),
-        "time": .string(deletion.timeText), "message": .string(announcement(of: deletion, in: log.key)),
-      ])
+  func status(of log: KubernetesObject) -> LogStatus {
+    var status = LogStatus(of: log)
+    switch kind {
+    case .topic:
+      let entries = pending.map { deletion in
+        var entry = StatusObject<LogSchema.TopicDeletion>()
+        entry.topic = deletion.name
+        entry.resource = "\(deletion.resource)"
+        entry.time = StatusTime(seconds: deletion.time)
+        entry.message = announcement(of: deletion, in: log.key)
+        return entry
+      }
+      status.pendingDeletions = entries.isEmpty ? nil : entries
+    case .queue:
+      let entries = pending.map { deletion in
+        var entry = StatusObject<LogSchema.QueueDeletion>()
+        entry.queue = deletion.name
+        entry.resource = "\(deletion.resource)"
+        entry.time = StatusTime(seconds: deletion.time)
+        entry.message = announcement(of: deletion, in: log.key)
+        return entry
+      }
+      status.pendingQueueDeletions = entries.isEmpty ? nil : entries
     }
-    var status = log.status
-    status[kind.pendingField] = entries.isEmpty ? JSONValue?.none : JSONValue.array(entries)
     return status
   }
 

@@ -25,8 +25,8 @@ enum OwnedKind: String, Sendable, CustomStringConvertible {
   /// The field of a ProgLog's status that announces deletions. Readers of `pendingDeletions` expect a topic in each entry.
   var pendingField: String {
     switch self {
-    case .topic: "pendingDeletions"
-    case .queue: "pendingQueueDeletions"
+    case .topic: LogSchema().pendingDeletions.key
+    case .queue: LogSchema().pendingQueueDeletions.key
     }
   }
 

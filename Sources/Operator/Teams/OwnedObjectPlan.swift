@@ -10,7 +10,7 @@ protocol OwnedObjectPlan {
   var deletions: DeletionPlan { get }
 
   /// Returns the status of the log with all that the plan must record before it is carried out.
-  func status(of log: KubernetesObject) -> JSONValue
+  func status(of log: KubernetesObject) -> LogStatus
 
   /// Returns the change that removes an object's mark for deletion and leaves its owner.
   static func unmarking(_ object: MarkedObject) -> Change

@@ -9,7 +9,7 @@ extension QueuePlan: OwnedObjectPlan {
 
   static func deleting(_ queue: MarkedObject) -> Change { .delete(queue.name) }
 
-  func status(of log: KubernetesObject) -> JSONValue { deletions.status(of: log) }
+  func status(of log: KubernetesObject) -> LogStatus { deletions.status(of: log) }
 
   mutating func planDeletions() {
     var marked: [MarkedObject] = []

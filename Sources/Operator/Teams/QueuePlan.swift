@@ -145,10 +145,10 @@ struct QueuePlan {
 
   /// A queue that is created again would deliver finished jobs a second time, or skip unfinished ones.
   private func checkCreation(of name: String, for resource: KubernetesObject) throws(TeamRefusal) {
-    let status = resource.status
+    let status = QueueStatus(of: resource)
     // A recovery keeps the records under another ID. The pass that makes it still sees the offer in the log's status.
-    let offered = input.log.status[path: "recovery", "clusterID"]?.string
-    guard status["queue"]?.string == name, let served = status["clusterID"]?.string,
+    let offered = LogStatus(of: input.log).recovery?.clusterID
+    guard status.queue == name, let served = status.clusterID,
       served == input.clusterID || served == offered || input.log.abandonedClusterIDs.contains(served)
     else { return }
     let fate = served == input.clusterID ? "deleted" : "deleted or lost in a recovery"

@@ -17,20 +17,20 @@ extension TeamStatus {
   ]
 
   /// Whether a reason of `Ready` ends by itself within moments, so that the operator's log can leave it out.
-  static func isPassing(_ ready: JSONValue, after previous: JSONValue?) -> Bool {
-    ready["status"] != "True" && !lastingReasons.contains(ready["reason"]?.string ?? "")
+  static func isPassing(_ ready: Condition, after previous: Condition?) -> Bool {
+    !ready.isTrue && !lastingReasons.contains(ready.reason)
       && severity(of: ready, after: previous) == .normal
   }
 
   /// The severity of the event that reports a new reason of `Ready`.
   /// - Parameter previous: the condition before; nil: the resource is new.
-  static func severity(of ready: JSONValue, after previous: JSONValue?) -> EventRecorder.Severity {
-    let reason = ready["reason"]?.string ?? ""
+  static func severity(of ready: Condition, after previous: Condition?) -> EventRecorder.Severity {
+    let reason = ready.reason
     if reason == outsideSpecReason { return .warning }
-    if ready["status"]?.string == "True" || ordinaryReasons.contains(reason) { return .normal }
+    if ready.isTrue || ordinaryReasons.contains(reason) { return .normal }
     // A resource that is applied together with its log or its topics waits for them. One that was served has lost something.
     let awaited: [TeamRefusal.Reason] = [.logNotReady, .topicMissing]
-    let isWaiting = awaited.map(\.rawValue).contains(reason) && previous?["status"]?.string != "True"
+    let isWaiting = awaited.map(\.rawValue).contains(reason) && previous?.isTrue != true
     return isWaiting ? .normal : .warning
   }
 }

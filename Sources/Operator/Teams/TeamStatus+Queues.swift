@@ -8,7 +8,7 @@ extension TeamStatus {
   static func status(
     ofQueue resource: KubernetesObject, _ verdict: QueuePlan.Verdict, clusterID: String, failure: String?, now: String
   ) -> JSONValue {
-    var status = resource.status
+    var status = QueueStatus(of: resource)
     var condition: Condition
     switch verdict {
     case .refused(let refusal): return self.status(of: resource, refusal, now: now)
@@ -16,13 +16,13 @@ extension TeamStatus {
     case .held(let change): condition = self.condition(holding: "\(change)")
     case .served(let queue, let outside):
       condition = self.condition(of: queue, topicsOutsideSpec: outside, isPaused: resource.isPaused)
-      status["queue"] = .string(queue.name)
-      status["clusterID"] = .string(clusterID)
+      status.queue = queue.name
+      status.clusterID = clusterID
     }
     // The servers' texts can have figures that move, and each write of the status starts another pass.
     if failure != nil || condition.reason == blockedReason,
-      status["observedGeneration"]?.integer == resource.generation,
-      let previous = resource.condition("Ready")?["message"]?.string,
+      status.observedGeneration == resource.generation,
+      let previous = status.ready?.message,
       previous.split(whereSeparator: \.isNumber) == condition.message.split(whereSeparator: \.isNumber)
     {
       condition.message = previous
@@ -34,16 +34,16 @@ extension TeamStatus {
     of queue: ObservedQueue, topicsOutsideSpec outside: [String], isPaused: Bool
   ) -> Condition {
     let name = "queue '\(queue.name)'"
-    if let problem = queue.problem { return Condition("Ready", false, blockedReason, "\(name) is blocked: \(problem)") }
+    if let problem = queue.problem { return Condition(.ready, false, blockedReason, "\(name) is blocked: \(problem)") }
     if isPaused {
       return Condition(
-        "Ready", true, pausedReason,
+        .ready, true, pausedReason,
         "\(name) is neither changed nor deleted while the annotation \(Names.pausedAnnotation) is set")
     }
-    if outside.isEmpty { return Condition("Ready", true, "Serving", "\(name) is as the spec asks") }
+    if outside.isEmpty { return Condition(.ready, true, "Serving", "\(name) is as the spec asks") }
     let topics = outside.prefix(QueueSpec.mostTopics).joined(separator: ", ")
     return Condition(
-      "Ready", true, outsideSpecReason,
+      .ready, true, outsideSpecReason,
       "\(name) also has topics that the spec does not name: \(topics). Add them to spec.topics, or stop the workers and discard the "
         + "queue's progress in them with 'logctl queues alter \(queue.name) --remove-topic TOPIC'")
   }

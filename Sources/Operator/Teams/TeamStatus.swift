@@ -13,15 +13,15 @@ enum TeamStatus {
     of resource: KubernetesObject, _ verdict: TopicPlan.Verdict, isLost: Bool, failure: String?, time: Int64,
     now: String
   ) -> JSONValue {
-    var status = resource.status
+    var status = TopicStatus(of: resource)
     if isLost { recordLoss(in: &status, now: now) }
     var condition: Condition
     switch verdict {
-    case .refused(let refusal): condition = Condition("Ready", false, refusal.reason.rawValue, refusal.message)
+    case .refused(let refusal): condition = Condition(.ready, false, refusal.reason.rawValue, refusal.message)
     case .changing(let change): condition = self.condition(making: "\(change)", failure: failure)
     case .held(let change): condition = self.condition(holding: "\(change)")
     case .served(let topic, let ignored, let outside):
-      condition = Condition("Ready", true, "Serving", "topic '\(topic.name)' is as the spec asks")
+      condition = Condition(.ready, true, "Serving", "topic '\(topic.name)' is as the spec asks")
       if !outside.isEmpty {
         condition.reason = outsideSpecReason
         condition.message =
@@ -35,29 +35,29 @@ enum TeamStatus {
         condition.reason = pausedReason
         condition.message += "; it is neither changed nor deleted while the annotation \(Names.pausedAnnotation) is set"
       }
-      if !describes(topic: topic.name, resource) || status[path: "lastLoss", "id"]?.string == topic.id {
-        status["lastLoss"] = .none
+      if !describes(topic: topic.name, resource) || status.lastLoss?.id == topic.id {
+        status.lastLoss = .none
       }
-      status["log"] = resource.log.map { .string("\($0)") }
-      status["configWithoutEffect"] = ignored.isEmpty ? JSONValue?.none : JSONValue.array(ignored.map { .string($0) })
+      status.log = resource.log?.description
+      status.configWithoutEffect = ignored.isEmpty ? nil : ignored
       describe(topic, in: &status, time: time, now: now)
     }
-    if let lostAt = status[path: "lastLoss", "time"]?.string, resource.annotations[Names.lossSeenAnnotation] != lostAt {
+    if let lostAt = status.lastLoss?.time, resource.annotations[Names.lossSeenAnnotation] != lostAt {
       if condition.isTrue { condition.reason = "Recreated" }
-      let loss = status[path: "lastLoss", "message"]?.string ?? ""
+      let loss = status.lastLoss?.message ?? ""
       condition.message += "; \(loss). To acknowledge this, set the annotation \(Names.lossSeenAnnotation)=\(lostAt)"
     }
     return finish(&status, condition, resource, now: now)
   }
 
   static func condition(making change: String, failure: String?) -> Condition {
-    failure.map { Condition("Ready", false, TeamRefusal.Reason.refused.rawValue, $0) }
-      ?? Condition("Ready", false, changingReason, "the log is being asked to \(change)")
+    failure.map { Condition(.ready, false, TeamRefusal.Reason.refused.rawValue, $0) }
+      ?? Condition(.ready, false, changingReason, "the log is being asked to \(change)")
   }
 
   static func condition(holding change: String) -> Condition {
     Condition(
-      "Ready", false, pausedReason, "remove the annotation \(Names.pausedAnnotation) to let the operator \(change)")
+      .ready, false, pausedReason, "remove the annotation \(Names.pausedAnnotation) to let the operator \(change)")
   }
 
   static let changingReason = "Changing"
@@ -66,39 +66,44 @@ enum TeamStatus {
 
   /// Whether a resource's status is about this topic of the log that it names now. Earlier releases did not record the log.
   static func describes(topic: String, _ resource: KubernetesObject) -> Bool {
-    let log = resource.status["log"]?.string
-    return resource.status["topic"]?.string == topic && (log == nil || log == resource.log?.description)
+    let log = TopicStatus(of: resource).log
+    return TopicStatus(of: resource).topic == topic && (log == nil || log == resource.log?.description)
   }
 
-  private static func recordLoss(in status: inout JSONValue, now: String) {
-    guard let id = status["id"], status[path: "lastLoss", "id"] != id else { return }
-    let (topic, records) = (status["topic"]?.string ?? "", status["records"]?.integer ?? 0)
+  private static func recordLoss(in status: inout TopicStatus, now: String) {
+    guard let id = status.id, status.lastLoss?.id != id else { return }
+    let (topic, records) = (status.topic ?? "", status.records ?? 0)
     let message =
-      "topic '\(topic)' with ID \(id.string ?? "") was deleted, and its records are lost (\(records) when last counted, at "
-      + "\(status["measuredAt"]?.string ?? now)). A new topic of that name starts at offset 0: if you need the records, see whether "
+      "topic '\(topic)' with ID \(id) was deleted, and its records are lost (\(records) when last counted, at "
+      + "\(status.measuredAt ?? now)). A new topic of that name starts at offset 0: if you need the records, see whether "
       + "'logctl topics list --deleted' still has that ID, or restore a backup"
-    status["lastLoss"] = ["time": .string(now), "id": id, "records": .integer(records), "message": .string(message)]
+    var loss = StatusObject<TopicLossSchema>()
+    loss.time = now
+    loss.id = id
+    loss.records = records
+    loss.message = message
+    status.lastLoss = loss
   }
 
-  private static func describe(_ topic: TopicDescription, in status: inout JSONValue, time: Int64, now: String) {
-    let isSame = status["id"]?.string == topic.id && status["partitions"]?.integer == Int64(topic.partitions.count)
-    status["topic"] = .string(topic.name)
-    status["id"] = .string(topic.id)
-    status["partitions"] = .integer(Int64(topic.partitions.count))
-    let measured = status["measuredAt"]?.string.flatMap(OperatorClock.seconds(of:)) ?? 0
-    let ends: JSONValue = .array(topic.partitions.map { .integer(Int64(clamping: $0.offsets.upperBound)) })
+  private static func describe(_ topic: TopicDescription, in status: inout TopicStatus, time: Int64, now: String) {
+    let isSame = status.id == topic.id && status.partitions == Int64(topic.partitions.count)
+    status.topic = topic.name
+    status.id = topic.id
+    status.partitions = Int64(topic.partitions.count)
+    let measured = status.measuredAt.flatMap(OperatorClock.seconds(of:)) ?? 0
+    let ends = topic.partitions.map { Int64(clamping: $0.offsets.upperBound) }
     let records = topic.partitions.reduce(0) { $0 + $1.offsets.count }
     let bytes = topic.partitions.reduce(UInt64(0)) { $0 &+ $1.appendedBytes }
-    let isChanged = status["endOffsets"] != ends || status["records"]?.integer != Int64(records)
+    let isChanged = status.endOffsets != ends || status.records != Int64(records)
     // A restore or a recovery keeps the topic's ID. The old count would then promise records that are gone.
-    let isShorter = zip(ends.array ?? [], status["endOffsets"]?.array ?? []).contains { now, before in
-      (now.integer ?? 0) < (before.integer ?? 0)
+    let isShorter = zip(ends, status.endOffsets ?? []).contains { now, before in
+      now < before
     }
     guard !isSame || isShorter || isChanged && time - measured >= measuringInterval else { return }
-    status["endOffsets"] = ends
-    status["records"] = .integer(Int64(records))
-    status["appendedBytes"] = .integer(Int64(clamping: bytes))
-    status["measuredAt"] = .string(now)
+    status.endOffsets = ends
+    status.records = Int64(records)
+    status.appendedBytes = Int64(clamping: bytes)
+    status.measuredAt = now
   }
 
   // MARK: Users
@@ -107,16 +112,16 @@ enum TeamStatus {
   static func status(
     ofUser resource: KubernetesObject, _ situation: Situation, _ steps: [Step], now: String
   ) -> JSONValue {
-    var status = resource.status
+    var status = UserStatus(of: resource)
     let key = resource.key
     let condition: Condition
     if let refusal = situation.builder.inputs.teams.refused[key] {
-      condition = Condition("Ready", false, refusal.reason.rawValue, refusal.message)
+      condition = Condition(.ready, false, refusal.reason.rawValue, refusal.message)
     } else {
-      status["subject"] = .string("\(key)")
+      status.subject = "\(key)"
       let own = self.condition(ofUser: resource, situation, steps)
       condition = own.isTrue ? situation.condition(ofUser: resource, otherwise: own) : own
-      status["secret"] = situation.builder.inputs.tlsMode == .managed ? .string(resource.name) : nil
+      status.secret = situation.builder.inputs.tlsMode == .managed ? resource.name : nil
     }
     return finish(&status, condition, resource, now: now)
   }
@@ -128,35 +133,34 @@ enum TeamStatus {
     switch situation.builder.inputs.tlsMode {
     case .disabled:
       return Condition(
-        "Ready", false, TeamRefusal.Reason.noCertificates.rawValue,
+        .ready, false, TeamRefusal.Reason.noCertificates.rawValue,
         "the log runs without TLS, so whoever reaches it may do everything: it needs spec.tls.mode Managed")
     case .secrets:
       return Condition(
-        "Ready", true, "Serving", "whoever shows a certificate with the common name \(resource.key) has these rights")
+        .ready, true, "Serving", "whoever shows a certificate with the common name \(resource.key) has these rights")
     case .managed: break
     }
     if situation.spec.acl.configMap != nil {
       return Condition(
-        "Ready", true, "RulesElsewhere",
+        .ready, true, "RulesElsewhere",
         "Secret \(resource.name) has its certificate; its rights come from the ConfigMap named in the ProgLog's spec.acl"
       )
     }
-    return Condition("Ready", true, "Serving", "Secret \(resource.name) has its certificate and the servers' addresses")
+    return Condition(.ready, true, "Serving", "Secret \(resource.name) has its certificate and the servers' addresses")
   }
 
   /// The status of a resource whose log cannot serve anybody.
   static func status(of resource: KubernetesObject, _ refusal: TeamRefusal, now: String) -> JSONValue {
-    var status = resource.status
+    var status = CommonStatus(of: resource)
     return finish(
-      &status, Condition("Ready", false, refusal.reason.rawValue, refusal.message), resource, now: now)
+      &status, Condition(.ready, false, refusal.reason.rawValue, refusal.message), resource, now: now)
   }
 
   static func finish(
-    _ status: inout JSONValue, _ condition: Condition, _ resource: KubernetesObject, now: String
+    _ status: inout StatusObject<some ResourceSchema>, _ condition: Condition, _ resource: KubernetesObject, now: String
   ) -> JSONValue {
-    status["observedGeneration"] = .integer(resource.generation)
-    status["conditions"] = [condition].status(of: resource, now: now)
-    return status
+    status.setConditions([condition], of: resource, now: now)
+    return status.json
   }
 }
 

@@ -7,8 +7,6 @@ import ProgLogClient
 /// until each mark has been confirmed by a resource that names this log, or changed to `Retain`. Its status then records that, and all
 /// later marks are its own. The marks of deleted topics cannot be seen, so the status lists those topics until they cannot come back.
 extension TopicPlan: OwnedObjectPlan {
-  static let checkedField = "topicOwnersCheckedFor"
-  static let uncheckedField = "uncheckedTopicIDs"
   /// Each takes about 40 bytes of the ProgLog's status. With more deleted topics, the check waits until some have expired.
   static let mostUnchecked = 1000
 
@@ -21,11 +19,11 @@ extension TopicPlan: OwnedObjectPlan {
   private static func areMarksOwn(_ log: KubernetesObject, clusterID: String) -> Bool {
     // A cluster that this very ProgLog started has had no other log's topics.
     clusterID == Planner.clusterID(of: Identity(log))
-      || log.status[checkedField]?.string == DeletionPlan.identity(of: log, clusterID: clusterID)
+      || LogStatus(of: log).topicOwnersCheckedFor == DeletionPlan.identity(of: log, clusterID: clusterID)
   }
 
   private static func uncheckedIDs(of log: KubernetesObject) -> Set<String> {
-    Set(log.status[uncheckedField]?.array?.compactMap(\.string) ?? [])
+    Set(LogStatus(of: log).uncheckedTopicIDs ?? [])
   }
 
   /// Whether a topic, present or deleted, may have another log's mark.
@@ -33,11 +31,11 @@ extension TopicPlan: OwnedObjectPlan {
     !areMarksOwn(log, clusterID: clusterID) || !uncheckedIDs(of: log).isEmpty
   }
 
-  func status(of log: KubernetesObject) -> JSONValue {
+  func status(of log: KubernetesObject) -> LogStatus {
     var status = deletions.status(of: log)
-    if let checkedFor { status[Self.checkedField] = .string(checkedFor) }
+    if let checkedFor { status.topicOwnersCheckedFor = checkedFor }
     if let ids = uncheckedIDs {
-      status[Self.uncheckedField] = ids.isEmpty ? JSONValue?.none : JSONValue.array(ids.sorted().map(JSONValue.string))
+      status.uncheckedTopicIDs = ids.isEmpty ? nil : ids.sorted()
     }
     return status
   }
@@ -85,9 +83,9 @@ extension TopicPlan: OwnedObjectPlan {
 
   /// Whether the resource's status shows that the topic was deleted and is back: it was lost, or it had another name.
   private static func hasComeBack(_ topic: TopicDescription, of resource: KubernetesObject?) -> Bool {
-    guard let status = resource?.status else { return false }
-    return status[path: "lastLoss", "id"]?.string == topic.id
-      || status["id"]?.string == topic.id && status["topic"]?.string != topic.name
+    guard let status = resource.map(TopicStatus.init(of:)) else { return false }
+    return status.lastLoss?.id == topic.id
+      || status.id == topic.id && status.topic != topic.name
   }
 }
 

@@ -128,13 +128,14 @@ struct TopicPlan {
   /// Whether the topic that the resource served in this log is gone. A missing topic is about to be created, and counts when it has its new
   /// ID, unless the resource is paused.
   private static func hasLostTopic(_ request: Request, _ topics: [String: TopicDescription], _ input: Input) -> Bool {
-    let (resource, status) = (request.resource, request.resource.status)
-    guard let name = try? request.spec.get().topic, let served = status["id"]?.string,
+    let resource = request.resource
+    let status = TopicStatus(of: resource)
+    guard let name = try? request.spec.get().topic, let served = status.id,
       TeamStatus.describes(topic: name, resource)
     else { return false }
     guard let id = topics[name]?.id else { return resource.isPaused && !input.deleted.contains { $0.id == served } }
     // A restore may bring the lost topic back.
-    return id != served && id != status[path: "lastLoss", "id"]?.string
+    return id != served && id != status.lastLoss?.id
   }
 
   /// Which resource each topic is wanted by: of several, the one that has it, else the oldest.
@@ -220,7 +221,7 @@ struct TopicPlan {
     of name: String, for resource: KubernetesObject, _ mirrors: [MirrorSelection], _ input: Input
   ) throws(TeamRefusal) {
     if TeamStatus.describes(topic: name, resource),
-      let topic = input.deleted.first(where: { $0.id == resource.status["id"]?.string })
+      let topic = input.deleted.first(where: { $0.id == TopicStatus(of: resource).id })
     {
       let (time, id) = (OperatorClock { topic.deletedMilliseconds / 1000 }.text(), "\(topic.name) --id \(topic.id)")
       throw TeamRefusal(

@@ -63,7 +63,7 @@ import X509
     #expect(lab.authorityNames("log-tls").count == 1 && lab.authorityNames("log-tls") != old)
     #expect(lab.authorityNames("log-user-alice") == lab.authorityNames("log-tls"))
     #expect(lab.transcript == [], "the annotation is done with")
-    #expect(lab.inUse.status?["lastRoll"] == "2027")
+    #expect(lab.inUse.status?.lastRoll == "2027")
   }
 
   @Test("the status tells the stage, and under which annotation the key was made")
@@ -75,7 +75,7 @@ import X509
       try lab.settle()
       lab.readAll()
       let status = lab.inUse.status
-      stages.append("\(status?["rollStage"]?.string ?? "-") \(status?["lastRoll"]?.string ?? "-")")
+      stages.append("\(status?.rollStage ?? "-") \(status?.lastRoll ?? "-")")
       lab.time += 600
     }
     #expect(stages == ["Trusting -", "Signing a", "- a"])
@@ -128,7 +128,7 @@ import X509
       try lab.settle()
     }
     #expect(lab.writes.count { $0.hasPrefix("add") } == 2, "1, and then the last")
-    #expect(lab.inUse.status?["lastRoll"] == "3")
+    #expect(lab.inUse.status?.lastRoll == "3")
   }
 
   @Test("an authority whose life is two thirds over is rolled by itself")
@@ -185,7 +185,7 @@ import X509
     lab.readAll()
     #expect(lab.transcript == [])
     #expect(lab.authorityNames("log-tls").count == 1)
-    #expect(lab.inUse.status?["lastRoll"] == "1")
+    #expect(lab.inUse.status?.lastRoll == "1")
   }
 }
 

@@ -295,7 +295,7 @@ import Yams
   func status() throws {
     let lab = try settled()
     #expect(
-      lab.inUse.status == [
+      lab.inUse.status?.json == [
         "authorityExpiry": "2037-01-15T08:00:00Z", "earliestExpiry": "2027-04-15T08:00:00Z",
       ])
     var plain = lab

@@ -48,11 +48,11 @@ extension TraceOperator {
   }
 
   private func write(
-    _ makeStatus: (KubernetesObject) -> JSONValue, for kind: OwnedKind, _ world: inout TraceWorld,
+    _ makeStatus: (KubernetesObject) -> LogStatus, for kind: OwnedKind, _ world: inout TraceWorld,
     _ faults: TraceFaults?
   ) -> Bool {
     guard let latest = view.object(.progLog, TraceWorld.identity) else { return false }
-    let status = makeStatus(latest)
+    let status = makeStatus(latest).json
     guard status != latest.status else { return true }
     if isLost(kind, &world, faults) { return false }
     world.edit(.progLog, TraceWorld.name) { $0["status"] = status }

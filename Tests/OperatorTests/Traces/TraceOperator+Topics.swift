@@ -35,7 +35,7 @@ extension TraceOperator {
       topics = .known(list, clusterID: clusterID)
       if mistake == .trustsRestoredOwners {
         let checked = JSONValue.string(DeletionPlan.identity(of: log, clusterID: clusterID))
-        log.content["status"] = log.status.setting(TopicPlan.checkedField, checked)
+        log.content["status"] = log.status.setting("topicOwnersCheckedFor", checked)
       }
     }
     var input = TopicPlan.Input(
@@ -71,7 +71,7 @@ extension TraceOperator {
         !input.seenDeleted.contains(topic.id)
       else { return nil }
       if input.pending.contains(where: { $0.id == topic.id && $0.name != topic.name }) { return .renamedWhilePending }
-      let unchecked = input.log.status[TopicPlan.uncheckedField]?.array ?? []
+      let unchecked = input.log.status["uncheckedTopicIDs"]?.array ?? []
       return unchecked.contains(.string(topic.id)) ? .afterCheckOfRestoredMarks : nil
     }
   }

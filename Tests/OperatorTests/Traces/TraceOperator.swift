@@ -238,14 +238,15 @@ struct TraceOperator {
   private func writeStatus(
     _ resource: KubernetesObject, _ situation: Situation, _ world: inout TraceWorld, _ faults: TraceFaults?
   ) {
-    var status = resource.status
+    let previous = LogStatus(of: resource)
+    var status = previous
     planner.describe(situation, in: &status)
-    if status["recovery"] != resource.status["recovery"], status["recovery"]?.object != nil, world.hasWorkingQuorum {
+    if status.recovery != previous.recovery, status.recovery != nil, world.hasWorkingQuorum {
       world.violate("a token for losing records is offered while a quorum works")
     }
-    guard Planner.isChanged(status, after: resource.status) else { return }
+    guard Planner.isChanged(status, after: previous) else { return }
     if let faults, faults.has(.lostRequests), world.chance(faults.percent) { return }
-    world.edit(.progLog, TraceWorld.name) { $0["status"] = status }
+    world.edit(.progLog, TraceWorld.name) { $0["status"] = status.json }
     view.expectations.wrote(world.progLog, as: .progLog)
   }
 }

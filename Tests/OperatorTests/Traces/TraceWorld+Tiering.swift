@@ -36,6 +36,7 @@ extension TraceWorld {
 
   /// Once the spec has the right endpoint again.
   var unfinishedForTiering: [String] {
-    (try? Planner.checkRemoteRecords(spec, status: progLog.status)) == nil ? ["the right endpoint is refused"] : []
+    (try? Planner.checkRemoteRecords(spec, status: LogStatus(of: progLog))) == nil
+      ? ["the right endpoint is refused"] : []
   }
 }
