@@ -67,6 +67,8 @@ final class InMemoryServers: MemberClient {
   /// Such as `log` of `log-0`.
   static func log(of pod: String) -> String { String(pod[..<(pod.lastIndex(of: "-") ?? pod.endIndex)]) }
 
+  private static func address(of pod: String) -> String { "\(pod).log-headless:8400" }
+
   let cluster: InMemoryCluster
 
   init(_ cluster: InMemoryCluster) { self.cluster = cluster }
@@ -111,7 +113,7 @@ final class InMemoryServers: MemberClient {
       let disk = state.disks[uid] ?? Disk(incarnation: "incarnation of \(pod) on \(uid)")
       state.disks[uid] = disk
       var report = NodeReport(
-        identity: NodeIdentity(name: pod, incarnation: disk.incarnation), address: "\(pod).log-headless:8400")
+        identity: NodeIdentity(name: pod, incarnation: disk.incarnation), address: Self.address(of: pod))
       report.settings = state.settings
       report.fileVersions = state.fileVersions[pod] ?? [:]
       report.tls = state.readings[pod]?.tls
@@ -131,6 +133,7 @@ final class InMemoryServers: MemberClient {
       report.state = group.leader == pod ? .leader : .follower
       report.members = group.members.map { member in
         var member = member
+        member.address = Self.address(of: member.identity.name)
         member.isLeader = member.identity.name == group.leader
         let disk = running[member.identity.name].flatMap { state.disks[$0] }
         let isLive = disk?.incarnation == member.identity.incarnation

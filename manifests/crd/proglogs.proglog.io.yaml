@@ -1820,7 +1820,7 @@ spec:
                     required: [type, status, reason, message, lastTransitionTime]
                     properties:
                       type:
-                        description: Ready, Progressing, Degraded or Reconciling.
+                        description: Ready, Progressing, Degraded, Reconciling, ProblemReported, Resizing, Held or GrantsOverlap.
                         type: string
                       status:
                         description: True, False or Unknown.

@@ -1,3 +1,4 @@
+import FoundationEssentials
 import ProgLogClient
 
 /// A cluster as the nodes that answered tell it: its members, how far each is, and what is wrong.
@@ -50,16 +51,11 @@ struct ClusterView {
     let strangers = Self.strangers(reports, best: best)
     self.rows =
       (best?.members ?? []).map { Self.row($0, best: best, reports: reports) } + strangers.map(Self.row(stranger:))
-    let holdView = HoldView(best: best, reports: reports)
-    self.hold = holdView.hold
-    let clocks: [String] = reports.compactMap { report in report.clockProblem.map { "\(report.identity.name): \($0)" } }
-    let ofCluster = quorum.problems + Self.problems(ofCluster: best) + holdView.problems
+    let reported = ClusterProblems(best: best, reports: reports)
+    self.hold = reported.retention?.holdInForce
+    let problems = reported.list(now: Int64(Date.now.timeIntervalSince1970)) { Self.absence(of: $0, answers) }
     self.problems =
-      ofCluster
-      + (best?.members ?? []).flatMap { MemberProblems(member: $0, best: best, answers: answers).list }
-      + reports.compactMap { report in report.remote?.problem.map { "\(report.identity.name): \($0)" } }
-      + clocks + strangers.map { Self.problem(ofStranger: $0, best: best) }
-      + SettingDifferences(members: best?.members ?? [], reports: reports).list
+      quorum.problems + problems.map(\.sentence) + strangers.map { Self.problem(ofStranger: $0, best: best) }
   }
 
   /// Whom to believe on the whole cluster: the leader of the highest term, else whoever has seen the newest.
@@ -100,15 +96,22 @@ struct ClusterView {
       lastTerm: stranger.lastTerm, lag: nil, address: stranger.address, isLeader: false)
   }
 
-  private static func problems(ofCluster best: NodeReport?) -> [String] {
-    guard let best, best.state == .leader else { return [] }
-    var problems: [String] = []
-    if !best.isConfigurationCommitted {
-      problems.append("the newest change of the members, entry \(best.configurationIndex), is not committed yet")
+  /// Says that a member does not answer here, or that another node does in its place.
+  private static func absence(of member: ClusterMember, _ answers: [NodeAnswer]) -> String? {
+    let name = member.identity.name
+    guard let answer = answers.first(where: { $0.address.description == member.address })
+    else { return nil }
+    switch answer.report {
+    case .failure(let error):
+      let heard = member.progress?.isActive == true ? ", though it answers the leader" : ""
+      return "\(name) does not answer here\(heard): \(Failure.text(error))"
+    case .success(let other) where other.identity.name == name:
+      return
+        "\(name) at \(member.address) has another data directory than the member had: it joins anew when it "
+        + "has --start-join-addrs; else remove \(name) and add it again"
+    case .success(let other):
+      return "at \(member.address), where \(name) is to be, is \(other.identity.name)"
     }
-    if let target = best.transferTarget { problems.append("leadership is being handed to \(target)") }
-    if let problem = best.archiveProblem { problems.append("the backup has a problem: \(problem)") }
-    return problems + best.queueProblems
   }
 
   private static func problem(ofStranger node: NodeReport, best: NodeReport?) -> String {
@@ -219,29 +222,5 @@ struct JSONMember: Encodable, Sendable {
     self.address = row.address
     self.leader = row.isLeader
     self.source = row.source
-  }
-}
-
-/// Settings that go by whoever leads, and are not the same on all members.
-struct SettingDifferences {
-  /// For these, the voters compare their values.
-  private static let deleting: Set = ["retention-bytes", "retention-age", "archive-retention", "offsets-retention"]
-
-  let members: [ClusterMember]
-  let reports: [NodeReport]
-
-  /// A sentence for each setting.
-  var list: [String] {
-    let answers = self.members.compactMap { member in self.reports.first { $0.identity == member.identity } }
-      .filter { !$0.settings.isEmpty }
-    return Set(answers.flatMap(\.settings.keys)).sorted().compactMap { setting in
-      // A version that does not tell of it has no say.
-      let values = answers.compactMap { answer in answer.settings[setting].map { (answer.identity.name, $0) } }
-      guard Set(values.map(\.1)).count > 1 else { return nil }
-      let list = values.map { "\($1) on \($0)" }.joined(separator: ", ")
-      let effect =
-        Self.deleting.contains(setting) ? "the value that keeps the most counts" : "what counts changes with the leader"
-      return "\(setting) differs: \(list); \(effect), so give all nodes the same"
-    }
   }
 }

@@ -14,7 +14,7 @@ extension Planner {
     if let until = leader.restorableUntil, recorded.map({ abs(until - $0) >= Self.restorableStep }) ?? true {
       archive.restorableUntil = StatusTime(seconds: until)
     }
-    archive.problem = leader.archiveProblem
+    archive.problem = leader.archiveProblem.map { situation.steady($0, after: archive.problem) }
     describeRemoteRecords(situation, leader, in: &archive)
     status.archive = archive.nonEmpty
   }
@@ -36,7 +36,7 @@ extension Planner {
     if remote.service != bucket.service {
       remote.service = usesArchive(leader, situation) ? bucket.service : nil
     }
-    remote.problem = report.problem
+    remote.problem = report.problem.map { situation.steady($0, after: remote.problem) }
     archive.remote = remote
   }
 

@@ -81,7 +81,12 @@ extension Planner {
     {
       return pending(.podNotReady, reference, because: why)
     }
-    let because = report?.problem.map { "\(why) (\($0))" } ?? why
+    let previous = situation.observation.status.plan?.first {
+      $0.hasReason(.podNotReady) && $0.step?.hasSuffix(" \(reference)") == true
+    }
+    let because = report?.problem.map { situation.steady("\(why) (\($0))", after: previous?.because) } ?? why
+    // `Degraded` has a more exact reason for a full volume.
+    if report?.hasSpace == false { return failure(.await, .podNotReady, because) }
     if hasPassed(Self.schedulingTimeout, since: pod.readinessChange) { return failure(.refuse, .podNotReady, because) }
     let isStarting =
       !Self.wasReady(pod) && (server?["restartCount"]?.integer ?? 0) == 0

@@ -23,9 +23,13 @@ extension Planner {
     status.plan = steps.map(\.status)
     // A lost quorum explains most of what else is wrong.
     let ordered = steps.filter { $0.reason == .quorumLost } + steps.filter { $0.reason != .quorumLost }
-    let findings = ordered + [archiveFailure(in: status, of: resource)].compactMap(\.self)
-    let ready = ready(findings, resource, assessment.valid?.situation.spec)
-    var conditions = [ready, progressing(steps), degraded(findings, assessment.valid?.situation)]
+    let situation = assessment.valid?.situation
+    var findings = ordered + [archiveFailure(in: status, of: resource)].compactMap(\.self)
+    let problem = situation?.problemCondition(beside: findings)
+    findings += [problem.flatMap { situation?.finding(of: $0) }, situation?.stalledResize].compactMap(\.self)
+    let ready = ready(findings, resource, situation?.spec)
+    var conditions = [ready, progressing(steps), degraded(findings, situation)]
+    conditions += [problem, situation?.resizingCondition].compactMap(\.self)
     if let held = held(assessment) { conditions.append(held) }
     if let overlap = assessment.valid?.situation.grantsOverlap { conditions.append(overlap) }
     let underWay = ready.isTrue ? steps.first(where: \.isUnderWay) : nil
@@ -56,7 +60,7 @@ extension Planner {
     status.plan = []
     let conditions = [
       Condition(.ready, false, "Deleting", because), Condition(.progressing, true, "Deleting", because),
-      Condition(.degraded, false, Self.expectedReason, "nothing needs attention"),
+      Condition(.degraded, false, Self.expectedReason, "it is being deleted"),
     ]
     status.setConditions(conditions, of: resource, now: now)
     return status
@@ -171,12 +175,22 @@ extension Planner {
       return Condition(.degraded, false, "Interrupted", "\(interruption); this may end by itself")
     }
     let waiting = steps.first { $0.isWaiting && !Step.Reason.harmless.contains($0.reason) }
-    guard let waiting else { return Condition(.degraded, false, Self.expectedReason, "nothing needs attention") }
+    guard let waiting else { return degradedAtRest(steps, situation) }
     // A lost server that is being replaced looks like a new one.
     let voters = situation?.cluster.voters.count ?? 0
     let wanted = situation?.spec.replicas ?? 0
     let state = voters > 0 && voters < wanted ? "\(voters) of \(wanted) servers vote" : "nothing has failed"
     return Condition(.degraded, false, Self.expectedReason, "\(state); waiting for \(waiting.object)")
+  }
+
+  /// Returns `Degraded` for a plan without obstacles. Only the servers can show that the log is well.
+  private func degradedAtRest(_ steps: [Step], _ situation: Situation?) -> Condition {
+    guard let situation else { return Condition(.degraded, false, Self.expectedReason, "no server was asked") }
+    if let problem = situation.problemCondition(beside: steps) {
+      return Condition(.degraded, false, "Interrupted", "\(problem.message); this may end by itself")
+    }
+    let doubt = situation.missingEvidence ?? situation.resizingCondition?.message
+    return Condition(.degraded, false, Self.expectedReason, doubt ?? "nothing needs attention")
   }
 }
 
@@ -192,6 +206,7 @@ extension Situation {
 extension Step.Reason {
   /// Obstacles beside which the log serves as the spec asks.
   static let harmless: Set<Step.Reason> = [
+    .producersRefused, .volumeFull, .volumeNotGrowing, .serverProblem,
     .storageImmutable, .serviceImmutable, .templatePending, .tlsModeImmutable, .unknownMember, .trustSpreading,
     .userRemoved, .claimDeleted, .holdInvalid, .usersSecretMissing, .usersSecretInvalid,
     .volumeTrial, .storageUnavailable, .archiveFailing, .addressInvalid, .routeUnsupported, .routeNotAccepted,

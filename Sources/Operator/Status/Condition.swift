@@ -7,6 +7,8 @@ struct Condition: Sendable, Hashable {
     case progressing = "Progressing"
     case degraded = "Degraded"
     case reconciling = "Reconciling"
+    case problemReported = "ProblemReported"
+    case resizing = "Resizing"
     case held = "Held"
     case grantsOverlap = "GrantsOverlap"
   }
@@ -59,6 +61,11 @@ extension StatusObject where Schema: ResourceSchema {
 
   func condition(_ type: Condition.Kind) -> Condition? {
     entry(type).map { Condition(type, $0.status == "True", $0.reason ?? "", $0.message ?? "") }
+  }
+
+  /// Returns when a condition appeared or last turned, in seconds since 1970.
+  func transitionTime(of type: Condition.Kind) -> Int64? {
+    entry(type)?.lastTransitionTime.flatMap(OperatorClock.seconds(of:))
   }
 
   /// Replaces all conditions, and records the generation of the resource as observed.

@@ -158,6 +158,9 @@ extension LogStatus {
 }
 
 extension StatusObject<LogSchema.PlanEntry> {
+  /// The text after the name of the reason.
+  var because: String? { self.reason?.split(separator: " ", maxSplits: 1).last.map(String.init) }
+
   func hasReason(_ reason: Step.Reason) -> Bool { self.reason?.hasPrefix("\(reason.rawValue):") == true }
 }
 

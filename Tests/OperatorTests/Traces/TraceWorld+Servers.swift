@@ -110,7 +110,7 @@ extension TraceWorld {
     }
     guard !mute.contains(pod.name) else { return .silent("no answer within 2 seconds") }
     var report = NodeReport(
-      identity: NodeIdentity(name: pod.name, incarnation: disk.incarnation), address: "\(pod.name):8400")
+      identity: NodeIdentity(name: pod.name, incarnation: disk.incarnation), address: "")
     report.clusterID = disk.clusterID
     report.supportedVersion = ClusterVersion.newest.rawValue
     guard disk.clusterID != nil, let raft else { return .report(report) }

@@ -1,37 +1,33 @@
-import ProgLogClient
-
 /// The problems of one member.
 struct MemberProblems {
   /// Entries that a member may lack without it being worth a word: as many as a learner may and be made a voter.
   private static let maximumLag: UInt64 = 1024
 
   let member: ClusterMember
-  /// Who knows the most of the cluster.
-  let best: NodeReport?
-  let answers: [NodeAnswer]
+  /// The member's own report, if it answered.
+  let own: NodeReport?
 
   private var name: String { self.member.identity.name }
-  private var own: NodeReport? { self.answers.compactMap(\.known).first { $0.identity == self.member.identity } }
 
-  var list: [String] {
-    [self.absence, self.silence, self.lag, self.moved, self.diskSpace, self.leading, self.following].compactMap { $0 }
+  var list: [ClusterProblem] {
+    let found: [(ClusterProblem.Kind, String?)] = [
+      (.transition, self.silence), (self.kindOfLag, self.lag), (.transition, self.moved),
+      (self.own?.state == .leader ? .producersRefused : .diskFull, self.diskSpace),
+      (self.refusesProducers ? .producersRefused : .other, self.leading), (.incompleteCopy, self.following),
+    ]
+    return found.compactMap { kind, sentence in
+      var problem = sentence.map { ClusterProblem(kind, $0) }
+      problem?.member = self.name
+      return problem
+    }
   }
 
-  /// It does not answer here, or another node does in its place.
-  private var absence: String? {
-    guard self.own == nil, let answer = self.answers.first(where: { $0.address.description == self.member.address })
-    else { return nil }
-    switch answer.report {
-    case .failure(let error):
-      let heard = self.member.progress?.isActive == true ? ", though it answers the leader" : ""
-      return "\(self.name) does not answer here\(heard): \(Failure.text(error))"
-    case .success(let other) where other.identity.name == self.name:
-      return
-        "\(self.name) at \(self.member.address) has another data directory than the member had: it joins anew when it "
-        + "has --start-join-addrs; else remove \(self.name) and add it again"
-    case .success(let other):
-      return "at \(self.member.address), where \(self.name) is to be, is \(other.identity.name)"
-    }
+  /// A report has no field for this, but every description of a `ProducerRefusal` has these words.
+  private var refusesProducers: Bool { self.own?.problem?.contains("producers are refused") == true }
+
+  private var kindOfLag: ClusterProblem.Kind {
+    if self.member.progress?.refusesEntries == true { return self.own?.hasSpace == false ? .diskFull : .other }
+    return self.own?.problem == nil ? .transition : .incompleteCopy
   }
 
   private var silence: String? {

@@ -1,0 +1,57 @@
+import KubernetesClient
+
+/// Volumes that are smaller than their claims ask for. Kubernetes raises a claim's capacity only when the file system
+/// has grown too.
+extension Situation {
+  /// Cloud disks grow within a few minutes. In seconds.
+  private static let resizeTimeout: Int64 = 600
+
+  /// The condition `Resizing`. Its transition time is the only record of when the request was made.
+  var resizingCondition: Condition? {
+    let shortfalls = wanted.compactMap { ordinal in
+      shortfall(ordinal).map { "\(Names.claim(name, ordinal)) \($0)" }
+    }
+    return shortfalls.isEmpty ? nil : Condition(.resizing, true, "VolumeGrowing", shortfalls.joined(separator: "; "))
+  }
+
+  /// The finding for the first volume whose growth has failed or is overdue.
+  var stalledResize: Step? {
+    for ordinal in wanted {
+      guard let claim = claim(ordinal), let shortfall = shortfall(ordinal),
+        claim.hasFailedResize || hasLasted(.resizing, for: Self.resizeTimeout)
+      else { continue }
+      // The driver's own message is left to `kubectl describe`, because it changes with each attempt.
+      var because = "it \(shortfall), and "
+      if !claim.hasFailedResize, claim.condition("FileSystemResizePending") != nil {
+        because += "its file system grows only when it is mounted again: delete Pod \(podName(ordinal))"
+      } else {
+        because +=
+          claim.hasFailedResize ? "its resize has failed" : "has not grown in \(Self.resizeTimeout / 60) minutes"
+        because += ": see 'kubectl describe pvc \(claim.name)'"
+        if spec.replicas > 1 { because += ", or get a new volume with 'kubectl proglog replace \(podName(ordinal))'" }
+      }
+      let reference = ObjectReference(type: .persistentVolumeClaim, name: claim.name)
+      return Step(action: .refuse, object: reference, reason: .volumeNotGrowing, because: because)
+    }
+    return nil
+  }
+
+  private func shortfall(_ ordinal: Int) -> String? {
+    // No file system grows while it is not mounted.
+    guard !spec.isHibernated, let claim = claim(ordinal), !claim.isBeingDeleted,
+      let capacity = claim.status[path: "capacity", "storage"]?.string,
+      let request = claim.spec[path: "resources", "requests", "storage"]?.string,
+      let present = Quantity(capacity), let asked = Quantity(request), present < asked
+    else { return nil }
+    return "asks for \(request) but has \(capacity)"
+  }
+}
+
+extension KubernetesObject {
+  /// Versions of Kubernetes differ in how a claim reports this.
+  fileprivate var hasFailedResize: Bool {
+    let state = status[path: "allocatedResourceStatuses", "storage"]?.string ?? ""
+    return ["Failed", "Infeasible"].contains(where: state.hasSuffix)
+      || ["ControllerResizeError", "NodeResizeError"].contains { condition($0)?["status"] == "True" }
+  }
+}
