@@ -13,6 +13,8 @@ final class InMemoryCluster: KubernetesAPI {
     var objects: [Subject: KubernetesObject] = [:]
     /// The content that each field manager applied last.
     var applied: [Subject: [String: JSONValue]] = [:]
+    /// The fields that admission sets in every applied object of a type.
+    var admission: [ResourceType: JSONValue] = [:]
     var revision: Int64 = 100
     /// Requests that would change something, but for events and leases.
     var writes: [String] = []
@@ -250,7 +252,7 @@ extension InMemoryCluster.State {
     var content = objects[subject]?.content ?? [:]
     if let previous = applied[subject]?[manager] { content = content.removing(previous, notIn: desired) ?? [:] }
     applied[subject, default: [:]][manager] = desired
-    return store(content.merging(desired), subject)
+    return store(content.merging(desired).merging(admission[subject.type] ?? [:]), subject)
   }
 
   private func tell(_ type: ResourceType, _ old: KubernetesObject?, _ new: KubernetesObject?) {

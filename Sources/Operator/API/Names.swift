@@ -67,6 +67,8 @@ enum Names {
 
   /// A fingerprint of what was last applied: tells that we no longer want a field that is still there.
   static let appliedAnnotation = "proglog.io/applied"
+  /// A fingerprint of what admission made of the last apply, if it changed anything.
+  static let admittedAnnotation = "proglog.io/admitted"
   /// A fingerprint of logd.yaml on the pod template, so that a changed configuration restarts the pods.
   static let configurationAnnotation = "proglog.io/configuration"
   /// On a pod: see `FileRefresh`.

@@ -15,7 +15,7 @@ struct MirrorPlan {
     do throws(MirrorHealth) {
       let (secret, deployment) = try Self.objects(seen, log, credentials)
       for (desired, found) in [(secret, seen.clientSecret), (deployment, seen.deployment)] {
-        guard let desired, Difference(desired: desired.object.content, observed: found?.content) != nil else {
+        guard let desired, desired.drift(in: found) != nil else {
           continue
         }
         writes.append(desired)

@@ -7,12 +7,21 @@ extension Planner {
   static func settingsVersion(_ spec: ProgLogSpec, _ observation: Observation) -> SettingsVersion {
     guard let image = spec.image else { return .current }
     if let version = SettingsVersion(image: image) { return version }
-    guard image == runningImage(observation),
+    guard isRunning(image, observation),
       let configMap = observation[.configMap, Names.configMap(observation.resource.name)]
     else { return .current }
     // Before there were versions there was no annotation.
     let recorded = configMap.annotations[Names.settingsVersionAnnotation].flatMap { Int($0) } ?? 1
     return min(.current, SettingsVersion(rawValue: recorded) ?? .current)
+  }
+
+  /// Admission may have moved the image to another registry, or added its digest.
+  private static func isRunning(_ image: String, _ observation: Observation) -> Bool {
+    guard let running = runningImage(observation) else { return false }
+    guard observation.statefulSet?.annotations[Names.admittedAnnotation] != nil,
+      let wanted = image.split(separator: "/").last, let found = running.split(separator: "/").last
+    else { return running == image }
+    return found == wanted || found.hasPrefix("\(wanted)@")
   }
 
   /// The servers' image. Without a StatefulSet it is read from the pods: the StatefulSet is recreated around them when

@@ -231,7 +231,7 @@ struct Planner: Sendable {
       return Step(
         action: .change(desired), object: desired.reference, reason: .outdated, because: "\(subject) is out of date")
     }
-    return Difference(desired: desired.object.content, observed: observed.content).map { difference in
+    return desired.drift(in: observed).map { difference in
       Step(
         action: .change(desired), object: desired.reference, reason: .drifted,
         because: "somebody else changed \(difference)")

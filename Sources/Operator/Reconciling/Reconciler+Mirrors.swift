@@ -66,7 +66,10 @@ extension Reconciler {
     }
     let plan = MirrorPlan(seen, log, credentials: credentials)
     for desired in plan.writes {
-      _ = try await observer.api.apply(desired.object, as: desired.type, fieldManager: Names.fieldManager)
+      let stored = try await observer.api.apply(desired.object, as: desired.type, fieldManager: Names.fieldManager)
+      if let acceptance = desired.acceptance(of: stored) {
+        _ = try await observer.api.mergePatch(desired.type, stored.key, acceptance)
+      }
       logger.info("apply \(desired.reference)", metadata: ["mirror": "\(seen.resource.name)"])
     }
     return plan.health

@@ -172,7 +172,7 @@ struct Reconciler: Sendable {
     let key = situation.observation.identity.key(step.object)
     let type = step.object.type
     switch step.action {
-    case .create(let desired), .change(let desired): try await apply(desired)
+    case .create(let desired), .change(let desired): try await apply(desired, logger: logger)
     case .delete(let uid): try await delete(type, key, onlyIf: .uid(uid), .background)
     case .restart(let preconditions): try await delete(type, key, onlyIf: preconditions, .background)
     case .forceDelete(let uid):
@@ -245,7 +245,7 @@ struct Reconciler: Sendable {
     }
   }
 
-  private func apply(_ desired: DesiredObject) async throws(StepError) {
+  private func apply(_ desired: DesiredObject, logger: Logger) async throws(StepError) {
     var stored: KubernetesObject
     do {
       stored = try await api.apply(desired.object, as: desired.type, fieldManager: Names.fieldManager)
@@ -257,10 +257,16 @@ struct Reconciler: Sendable {
       throw .kubernetes(error)
     }
     view.expectations.wrote(stored, as: desired.type)
+    if let difference = desired.drift(in: stored), let acceptance = desired.acceptance(of: stored) {
+      stored = try await patch(desired.type, stored.key, acceptance)
+      logger.notice("admission has changed \(desired.reference)", metadata: ["field": "\(difference)"])
+    }
     // Somebody between us and the store, a webhook say, undoes what we write. Writing on would never end.
-    if let difference = Difference(desired: desired.object.content, observed: stored.content) {
+    if let difference = desired.drift(in: stored) {
       throw .kubernetes(
-        .malformed("the API server stored a different value than the one applied, at \(difference)"))
+        .malformed(
+          "the API server stored a different value than the one applied, at \(difference): exempt "
+            + "\(desired.reference) from the admission rule that changes it"))
     }
   }
 

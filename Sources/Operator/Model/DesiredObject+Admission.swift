@@ -1,0 +1,56 @@
+import KubernetesClient
+
+/// Changes that admission makes to our objects, as when GKE Autopilot raises a CPU request or a policy rewrites images.
+///
+/// Applying again cannot undo them. So the operator accepts what the API server answers to its own write, and records a
+/// fingerprint of that on the object. Any later edit has another fingerprint, and is undone as usual.
+extension DesiredObject {
+  /// The operator finds its objects and tracks their state by labels and annotations with these prefixes.
+  private static let reservedPrefixes = ["proglog.io/", "app.kubernetes.io/"]
+
+  /// Returns where an object differs from this one, apart from the changes that were accepted.
+  func drift(in observed: KubernetesObject?) -> Difference? {
+    guard let difference = Difference(desired: object.content, observed: observed?.content) else { return nil }
+    guard let observed, observed.annotations[Names.admittedAnnotation] == admissionFingerprint(of: observed) else {
+      return difference
+    }
+    return Difference(desired: essentials, observed: observed.content)
+  }
+
+  /// Returns the merge patch that accepts admission's changes, or nil if there are no new ones or they go too far.
+  /// - Parameter stored: The API server's answer to an apply of this object.
+  func acceptance(of stored: KubernetesObject) -> JSONValue? {
+    guard drift(in: stored) != nil, Difference(desired: essentials, observed: stored.content) == nil else { return nil }
+    return ["metadata": ["annotations": [Names.admittedAnnotation: .string(admissionFingerprint(of: stored))]]]
+  }
+
+  /// The fields that plans rely on: all except the pods' spec, and other people's labels and annotations.
+  private var essentials: JSONValue {
+    var content = object.content
+    content["metadata"] = Self.reservedPart(of: object.metadata)
+    if let metadata = object.spec[path: "template", "metadata"] {
+      content["spec"]?["template"] = ["metadata": Self.reservedPart(of: metadata)]
+    }
+    return content
+  }
+
+  private static func reservedPart(of metadata: JSONValue) -> JSONValue {
+    var metadata = metadata
+    for field in ["labels", "annotations"] {
+      guard let entries = metadata[field]?.object else { continue }
+      metadata[field] = .object(entries.filter { reservedPrefixes.contains(where: $0.key.hasPrefix) })
+    }
+    return metadata
+  }
+
+  /// Covers both the wanted and the stored values of all that `essentials` leaves out.
+  private func admissionFingerprint(of stored: KubernetesObject) -> String {
+    let parts = [object, stored].flatMap { side -> [JSONValue] in
+      let maps = ["labels", "annotations"].map { field in
+        JSONValue.object((side.metadata[field]?.object ?? [:]).filter { object.metadata[field]?[$0.key] != .none })
+      }
+      return maps + [side.spec["template"] ?? .null]
+    }
+    return Fingerprint(.array(parts)).text
+  }
+}

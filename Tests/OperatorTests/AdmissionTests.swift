@@ -1,0 +1,54 @@
+import KubernetesClient
+import Synchronization
+import Testing
+
+@testable import Operator
+
+@Suite struct AdmissionTests {
+  let cluster = InMemoryCluster()
+
+  private static func server(_ fields: JSONValue) -> JSONValue {
+    ["spec": ["template": ["spec": ["containers": [fields.merging(["name": "logd"])]]]]]
+  }
+
+  private static let changes: [(ResourceType, JSONValue)] = [
+    (.statefulSet, server(["resources": ["requests": ["cpu": "250m"]]])),
+    (.statefulSet, server(["image": "mirror.example/logd:test"])),
+    (.configMap, ["metadata": ["labels": ["team": "platform"]]]),
+  ]
+
+  @Test("what admission changes blocks no roll and causes no writes, but an edit is undone", arguments: changes)
+  func accepted(type: ResourceType, change: JSONValue) async throws {
+    cluster.state.withLock { $0.admission[type] = change }
+    let subject = OperatorUnderTest(cluster)
+    let spec: JSONValue = ["replicas": 3, "resources": ["requests": ["cpu": "10m"]], "commonLabels": ["team": "shop"]]
+    cluster.apply(spec: spec)
+    #expect(try await subject.settle())
+    let pods = Set(cluster.all(.pod).map(\.uid))
+    cluster.apply(spec: spec.merging(["podLabels": ["a": "b"]]))
+    #expect(try await subject.settle())
+    #expect(pods.isDisjoint(with: cluster.all(.pod).map(\.uid)))
+    #expect(cluster.condition("Ready").reason == "Serving")
+
+    cluster.forgetWrites()
+    #expect(try await OperatorUnderTest(cluster).settle())
+    #expect(cluster.writes == [])
+
+    let admitted = cluster[.statefulSet, "log"]?.spec
+    let edits = [Self.server(["securityContext": ["allowPrivilegeEscalation": true]]), ["spec": ["replicas": 2]]]
+    for edit in edits {
+      cluster.edit(.statefulSet, "log") { $0 = $0.merging(edit) }
+      subject.sync()
+      try await subject.reconcile()
+      #expect(cluster[.statefulSet, "log"]?.spec == admitted)
+    }
+  }
+
+  @Test("a change that would take restarts away from the operator is refused")
+  func refused() async throws {
+    cluster.state.withLock { $0.admission[.statefulSet] = ["spec": ["updateStrategy": ["type": "RollingUpdate"]]] }
+    cluster.apply(spec: [:])
+    let error = await #expect(throws: KubernetesError.self) { try await OperatorUnderTest(cluster).settle() }
+    #expect(error?.description.contains("at spec.updateStrategy.type") == true)
+  }
+}
