@@ -19,11 +19,17 @@ struct NodeState: Sendable, Hashable {
 }
 
 extension NodeState {
+  /// Karpenter (before and since its version 1) and the cluster autoscaler drain a node without cordoning it.
+  private static let drainTaints: Set<JSONValue?> = [
+    "karpenter.sh/disruption", "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler",
+  ]
+
   init(_ node: KubernetesObject) {
     let ready = node.condition("Ready")
     name = node.name
     health = ready?["status"] == "True" ? .ready : .notReady(since: ready?.transitionSeconds)
-    isCordoned = node.spec["unschedulable"] == true
+    let hasDrainTaint = node.spec["taints"]?.array?.contains { Self.drainTaints.contains($0["key"]) } ?? false
+    isCordoned = node.spec["unschedulable"] == true || hasDrainTaint
     labels = node.labels
     taints = node.spec["taints"]?.array ?? []
   }

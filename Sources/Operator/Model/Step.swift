@@ -139,6 +139,7 @@ struct Step: Sendable, Hashable {
     case storageImmutable = "StorageImmutable"
     case storageUnavailable = "StorageUnavailable"
     case podUnschedulable = "PodUnschedulable"
+    case volumeLost = "VolumeLost"
     case nodeLost = "NodeLost"
     case serverCrashing = "ServerCrashing"
     case quorumColocated = "QuorumColocated"

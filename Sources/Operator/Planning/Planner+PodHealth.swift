@@ -15,7 +15,9 @@ extension Planner {
   /// A step for each pod that does not serve; they are shown beside whatever else is done.
   func unready(_ situation: Situation) -> [Step] {
     guard situation.spec.isHibernated else {
-      return situation.ordinals.compactMap { outage($0, situation) ?? unready($0, situation) }
+      return situation.ordinals.compactMap {
+        outage($0, situation) ?? situation.strandedPod($0) ?? unready($0, situation)
+      }
     }
     return situation.observation.pods.map { pod in
       situation.ordinal(of: pod.name).flatMap { outage($0, situation) }
