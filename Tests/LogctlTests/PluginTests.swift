@@ -41,6 +41,18 @@ import Testing
     #expect(names == ["log", "log", "log-1", nil, nil])
   }
 
+  @Test("a replacement ends when a voter votes, or a reader is a member")
+  func successors() {
+    func role(_ name: JSONValue, _ role: JSONValue, incarnation: JSONValue = "new") -> String? {
+      let member: JSONValue = ["name": name, "role": role, "ready": true, "incarnation": incarnation]
+      return self.log(spec: ["replicas": 3, "readers": 1]).role(of: member, succeeding: ["incarnation": "old"])
+    }
+    #expect(role("log-2", "voter") == "voter")
+    #expect(role("log-2", "learner") == nil)
+    #expect(role("log-3", "learner") == "reader")
+    #expect(role("log-3", "learner", incarnation: "old") == nil)
+  }
+
   @Test("the only copy and unknown servers are not replaced")
   func refusals() {
     #expect(throws: CommandFailure("ProgLog shop/log has no server log-7; it has log-0, log-1")) {

@@ -53,8 +53,8 @@ struct PluginReplaceCommand: AsyncParsableCommand {
       try await Task.sleep(for: Self.pollInterval)
       let published = try await PublishedLog.log(LogReference(namespace: log.namespace, name: log.name), client)
       let member = try published.replaceableMember(self.pod.name)
-      if member["incarnation"] != old["incarnation"], member["role"] == "voter", member["ready"] == true {
-        return try Terminal.say("\(self.pod.name) is a voter again, on node \(member["node"]?.string ?? "unknown")")
+      if let role = published.role(of: member, succeeding: old) {
+        return try Terminal.say("\(self.pod.name) is a \(role) again, on node \(member["node"]?.string ?? "unknown")")
       }
       if let step = published.steps.first(where: { $0.contains(self.pod.name) }), step != shown {
         try Terminal.say(step)
@@ -68,6 +68,17 @@ struct PluginReplaceCommand: AsyncParsableCommand {
 }
 
 extension PublishedLog {
+  /// Returns "voter" or "reader" once a new server has taken an old one's place, and nil until then.
+  func role(of member: JSONValue, succeeding old: JSONValue) -> String? {
+    guard member["incarnation"] != old["incarnation"], member["ready"] == true else { return nil }
+    if member["role"] == "voter" { return "voter" }
+    // Readers are the pods after the voters, and stay learners.
+    guard member["role"] == "learner", let voters = self.log.spec["replicas"]?.integer,
+      let ordinal = member["name"]?.string?.split(separator: "-").last.flatMap({ Int64($0) })
+    else { return nil }
+    return ordinal >= voters ? "reader" : nil
+  }
+
   /// The entry of `status.members` for a server that has others to copy from.
   func replaceableMember(_ name: String) throws -> JSONValue {
     guard let member = self.members.first(where: { $0["name"]?.string == name }) else {
