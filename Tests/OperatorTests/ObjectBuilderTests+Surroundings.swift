@@ -70,7 +70,7 @@ extension ObjectBuilderTests {
       #expect(
         try peers(ObjectBuilderTests.builder()) == [
           "8400/TCP": [], "8080/TCP": [], "8402/TCP": [], "8401/TCP": [Self.own], "8401/UDP": [Self.own],
-          "9092/TCP": [], "9094/TCP": [],
+          "9092/TCP": [], "9094/TCP": [], "15008/TCP": [],
         ])
     }
 
@@ -82,7 +82,7 @@ extension ObjectBuilderTests {
         "namespaceSelector": [:], "podSelector": ["matchLabels": [Names.nameLabel: "proglog-operator"]],
       ]
       let peers = try peers(builder)
-      for port in ["8400/TCP", "8080/TCP"] { #expect(peers[port] == [Self.own, client, anyOperator]) }
+      for port in ["8400/TCP", "8080/TCP", "15008/TCP"] { #expect(peers[port] == [Self.own, client, anyOperator]) }
       #expect(peers["8401/UDP"] == [Self.own] && peers["8402/TCP"] == [])
     }
 

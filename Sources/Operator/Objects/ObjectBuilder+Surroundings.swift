@@ -5,7 +5,8 @@ extension ObjectBuilder {
   func networkPolicy() -> DesiredObject? {
     guard spec.networkPolicy.isEnabled else { return nil }
     let own: JSONValue = ["podSelector": ["matchLabels": .object(Names.selector(name))]]
-    let clientPorts = ([.rpc, .http] + Port.ofKafka + registryPorts).map { Self.policyPort($0) }
+    let clientPorts =
+      ([.rpc, .http] + Port.ofKafka + registryPorts).map { Self.policyPort($0) } + [Self.meshTunnelPort]
     let gossipPorts = [Self.policyPort(.gossip), Self.policyPort(.gossip, protocol: "UDP")]
     let externalPort = Self.policyPort(.kafkaExternal)
     let externalPeers = spec.externalKafka.networkPolicyPeers?.withoutNulls.array
@@ -23,7 +24,7 @@ extension ObjectBuilder {
     }
     if inputs.hasMirrors {
       let copiers: JSONValue = ["podSelector": ["matchLabels": .object(Names.copierSelector(name))]]
-      rules.append(["from": [copiers], "ports": [Self.policyPort(.rpc)]])
+      rules.append(["from": [copiers], "ports": [Self.policyPort(.rpc), Self.meshTunnelPort]])
     }
     return object(
       .networkPolicy, Names.networkPolicy(name), .server,
@@ -48,6 +49,9 @@ extension ObjectBuilder {
     let pods: JSONValue = ["matchLabels": [Names.nameLabel: Self.operatorApplication]]
     return clients + [["namespaceSelector": namespaces, "podSelector": pods]]
   }
+
+  /// Istio's ambient mode tunnels all TCP between pods through this port. Without a mesh, nothing listens there.
+  private static let meshTunnelPort: JSONValue = ["port": 15008, "protocol": "TCP"]
 
   /// The name label that the operator's chart and manifests give its own pods.
   private static let operatorApplication: JSONValue = "proglog-operator"
