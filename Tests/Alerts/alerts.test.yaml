@@ -59,6 +59,18 @@ tests:
           - {labels: '{alertname="ProgLogDiskNearlyFull",name="log"}', value: 1}
           - {labels: '{alertname="ProgLogQuorumAtRisk",name="log"}', value: 1}
 
+  - name: a voter was removed, and its successor does not come
+    interval: 1m
+    input_series:
+      - {series: 'proglog_operator_voters_wanted{namespace="shop",name="log"}', values: 3x20}
+      - {series: 'proglog_operator_members{namespace="shop",name="log",role="voter"}', values: 2x20}
+      - {series: 'proglog_operator_members_ready{namespace="shop",name="log",role="voter"}', values: 2x20}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (alertname) (ALERTS{alertstate="firing",name="log"})
+        exp_samples:
+          - {labels: '{alertname="ProgLogQuorumAtRisk"}', value: 1}
+
   - name: a lost node and a colocated quorum alert, and a reboot does not
     interval: 1m
     input_series:

@@ -10,6 +10,7 @@ final class LogMetrics: Sendable {
     /// Nil while no server is wanted.
     var isReady: Bool?
     var hasLeader: Bool?
+    var wantedVoters: Int?
     var members: [ClusterMember.Role: Int] = [:]
     var readyMembers: [ClusterMember.Role: Int] = [:]
     var isQuorumColocated = false
@@ -46,6 +47,9 @@ final class LogMetrics: Sendable {
       let sample = entry.sample
       if let isReady = sample.isReady { samples.gauge("proglog_operator_ready", isReady ? 1 : 0, dimensions: labels) }
       if let has = sample.hasLeader { samples.gauge("proglog_operator_has_leader", has ? 1 : 0, dimensions: labels) }
+      if let count = sample.wantedVoters {
+        samples.gauge("proglog_operator_voters_wanted", Double(count), dimensions: labels)
+      }
       for role in [ClusterMember.Role.voter, .learner] {
         let labels = labels + [("role", role.rawValue)]
         samples.gauge("proglog_operator_members", Double(sample.members[role] ?? 0), dimensions: labels)
@@ -67,6 +71,7 @@ final class LogMetrics: Sendable {
   static let descriptions: [PrometheusRegistry.Description] = [
     .init("proglog_operator_ready", "Whether a ProgLog's condition Ready is True; absent while it hibernates."),
     .init("proglog_operator_has_leader", "Whether a ProgLog's cluster has a leader; absent while it hibernates."),
+    .init("proglog_operator_voters_wanted", "Voters that a ProgLog's spec asks for; absent while it hibernates."),
     .init("proglog_operator_members", "Members of a ProgLog's cluster, by role."),
     .init("proglog_operator_members_ready", "Members of a ProgLog's cluster whose pods are ready, by role."),
     .init("proglog_operator_quorum_colocated", "Whether one node or zone holds a ProgLog's quorum and need not."),
@@ -86,6 +91,7 @@ extension LogMetrics.Sample {
     if !situation.spec.isHibernated {
       self.isReady = isReady
       hasLeader = cluster.leader != nil
+      wantedVoters = situation.spec.replicas
     }
     for member in cluster.members {
       members[member.role, default: 0] += 1

@@ -36,7 +36,8 @@ spec:
             runbook_url: {{ print $runbooks "#proglognoleader" | quote }}
         - alert: ProgLogQuorumAtRisk
           expr: |
-            proglog_operator_members_ready{role="voter"} < proglog_operator_members{role="voter"}
+            (proglog_operator_members_ready{role="voter"} < proglog_operator_members{role="voter"}
+              or proglog_operator_members_ready{role="voter"} < ignoring (role) group_left () proglog_operator_voters_wanted)
             and proglog_operator_members_ready{role="voter"} <= floor(proglog_operator_members{role="voter"} / 2) + 1
           for: 5m
           labels:
