@@ -228,6 +228,35 @@ def test_crash_loop_and_report(log, producer, tmp_path):
     log.settles()
 
 
+def claims():
+    return {claim["metadata"]["uid"] for claim in get("pvc")["items"]}
+
+
+def test_no_spare(log, producer):
+    (spare,) = set(workers()) - set(log.nodes().values())
+    node = log.nodes()["log-2"]
+    before = claims()
+    kubectl("cordon", spare)
+    log.patch(replaceAfter="10s")
+    on_node(node, "systemctl stop kubelet")
+    eventually("the server stays", lambda: "no node would take a new server" in log.reaches("Degraded", "NodeLost"))
+    on_node(node, "systemctl start kubelet")
+    log.settles()
+    kubectl("uncordon", spare)
+    assert claims() == before
+
+
+def test_roll_on_cordoned_nodes(log, producer):
+    before = claims()
+    kubectl("cordon", *workers())
+    log.patch(replaceAfter="10s", podLabels=dict(team="logs"))
+    assert "is cordoned" in log.reaches("Degraded", "RestartBlocked")
+    assert log.status()["readyReplicas"] == 3
+    kubectl("uncordon", *workers())
+    log.settles()
+    assert claims() == before
+
+
 def test_killed_node_then_new_pool(log, producer):
     log.patch(replaceAfter="10s")
     _, dead = log.leader()

@@ -66,8 +66,8 @@ struct OperatorUnderTest {
     get async throws {
       let resource = try #require(cluster[.progLog, "log"])
       sync()
-      let refusals = reconciler.states[resource.key]?.refusals ?? Refusals()
-      return try await reconciler.observer.observe(resource, reconciler.planner, refusals)
+      let state = reconciler.states[resource.key] ?? LogState(uid: resource.uid)
+      return try await reconciler.observer.observe(resource, reconciler.planner, state.refusals, state.replacements)
     }
   }
 

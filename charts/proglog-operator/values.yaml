@@ -52,6 +52,9 @@ rbac:
   certificates: false
   # Lets the operator serve ProgLogMirrors, for which it creates Deployments. With roles of your own, set PROGLOG_OPERATOR_MIRRORS in `env`.
   mirrors: true
+  # Lets the operator read and patch PersistentVolumes, to keep a replaced server's volume until its successor votes. Without it, or with
+  # watchNamespaces, spec.replaceAfter replaces nothing and the status asks a person.
+  volumes: true
 
 serviceAccount:
   create: true

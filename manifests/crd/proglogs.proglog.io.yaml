@@ -519,9 +519,10 @@ spec:
                       pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
                 replaceAfter:
                   description: >-
-                    When a server's node has been unready, deleted or drained for this long, the server is removed from
-                    the cluster, its claim is deleted, and a new server copies the log. 10s to 8760h, such as 15m: longer
-                    than a node takes to reboot. Without it, the status names an annotation that does the same.
+                    When a quorum has worked for this long while a server's node was unready, deleted or drained, a new
+                    server copies the log, if it has a place apart from the other voters. The old volume is kept until it
+                    votes. 10s to 8760h, such as 15m: longer than a node takes to reboot. Without it, the status names an
+                    annotation that replaces a server.
                   type: string
                   minLength: 2
                   maxLength: 24

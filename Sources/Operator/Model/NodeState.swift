@@ -14,6 +14,8 @@ struct NodeState: Sendable, Hashable {
   var isCordoned = false
   var labels: [String: String] = [:]
   var taints: [JSONValue] = []
+  /// The resources that the node has for all its pods together.
+  var allocatable: [String: String] = [:]
 
   var zone: String? { labels[Names.zoneLabel] }
 }
@@ -31,19 +33,35 @@ extension NodeState {
     let hasDrainTaint = node.spec["taints"]?.array?.contains { Self.drainTaints.contains($0["key"]) } ?? false
     isCordoned = node.spec["unschedulable"] == true || hasDrainTaint
     labels = node.labels
+    allocatable = (node.status["allocatable"]?.object ?? [:]).compactMapValues(\.string)
     taints = node.spec["taints"]?.array ?? []
   }
 
-  /// Whether the scheduler may put such a pod here. Free resources and other pods are not considered.
+  /// Whether the scheduler may put such a pod here. Other pods, and the resources that they take, are not considered.
   func accepts(_ pod: ProgLogSpec.PodSettings) -> Bool {
     guard health == .ready, !isCordoned, pod.nodeSelector.allSatisfy({ labels[$0.key] == $0.value }) else {
       return false
     }
+    guard isLargeEnough(for: pod) else { return false }
     let tolerations = pod.tolerations?.array ?? []
     let repelling = taints.filter { $0["effect"] != "PreferNoSchedule" }
     guard repelling.allSatisfy({ taint in tolerations.contains { Self.tolerates($0, taint) } }) else { return false }
     let required = pod.affinity?[path: "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution"]
     return required?["nodeSelectorTerms"]?.array?.contains(where: matches) ?? true
+  }
+
+  /// Whether a pod on this node can use a PersistentVolume.
+  func reaches(_ volume: KubernetesObject) -> Bool {
+    volume.spec[path: "nodeAffinity", "required", "nodeSelectorTerms"]?.array?.contains(where: matches) ?? true
+  }
+
+  private func isLargeEnough(for pod: ProgLogSpec.PodSettings) -> Bool {
+    // Kubernetes takes the limit for a missing request.
+    allocatable.isEmpty
+      || pod.resources.limits.merging(pod.resources.requests) { $1 }.allSatisfy { resource, amount in
+        guard let needed = Quantity(amount), let offered = Quantity(allocatable[resource] ?? "0") else { return true }
+        return needed <= offered
+      }
   }
 
   private static func tolerates(_ toleration: JSONValue, _ taint: JSONValue) -> Bool {

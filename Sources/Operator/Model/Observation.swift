@@ -26,10 +26,19 @@ struct Observation: Sendable, Hashable {
   var routeSupport: [RouteKind: KindSupport] = [:]
   /// The same for cert-manager's Certificates; nil unless the spec names an issuer.
   var certificateSupport: KindSupport?
-  /// Some of the nodes that a server might move to. They are read only while one node or zone holds a quorum.
+  /// Some of the nodes that a server might move to. They are read only while one should or may have to.
   var otherNodes: [NodeState] = []
   /// The nodes of the servers, by name. A node that the operator may not read is missing.
   var nodes: [String: NodeState] = [:]
+  var volumeAccess = VolumeAccess.untried
+  /// The PersistentVolumes that are kept for this log; see `KeptVolume`.
+  var keptVolumes: [KubernetesObject] = []
+  /// The PersistentVolumes without a claim. They are read only while a server may need one.
+  var freeVolumes: [KubernetesObject] = []
+  var memory = ReplacementMemory()
+
+  /// Whether the operator may list PersistentVolumes, which is an optional right.
+  enum VolumeAccess { case untried, granted, denied }
 
   var identity: Identity { Identity(resource) }
 

@@ -29,6 +29,8 @@ struct Step: Sendable, Hashable {
     case restart(onlyIf: DeletePreconditions)
     /// Removes that very pod, whose kubelet cannot confirm that it has ended.
     case forceDelete(uid: String)
+    /// Sends a merge patch for a PersistentVolume; see `KeptVolume`.
+    case patchVolume(JSONValue)
     /// Annotates a pod, upon which its kubelet updates its files at once.
     case refresh(FileRefresh)
     /// Asks a member of the cluster for a change of it.
@@ -97,6 +99,9 @@ struct Step: Sendable, Hashable {
     case memberWiped = "MemberWiped"
     case memberSurplus = "MemberSurplus"
     case memberReplaced = "MemberReplaced"
+    case volumeKept = "VolumeKept"
+    case volumeTakenBack = "VolumeTakenBack"
+    case volumeReleased = "VolumeReleased"
     case leaderUnfit = "LeaderUnfit"
     case leaderMustMove = "LeaderMustMove"
     case leaderZonePreferred = "LeaderZonePreferred"
@@ -144,6 +149,8 @@ struct Step: Sendable, Hashable {
     case serverCrashing = "ServerCrashing"
     case quorumColocated = "QuorumColocated"
     case replacementRefused = "ReplacementRefused"
+    case successorFailed = "SuccessorFailed"
+    case restartBlocked = "RestartBlocked"
     case issuerUnavailable = "IssuerUnavailable"
     case archiveFailing = "ArchiveFailing"
     case producersRefused = "ProducersRefused"
@@ -188,7 +195,7 @@ extension Step {
   var needsConfirmation: Bool {
     guard isExecutable else { return false }
     switch action {
-    case .restart, .forceDelete: return true
+    case .restart, .forceDelete, .patchVolume: return true
     case .create(let desired), .change(let desired):
       return desired.type == .statefulSet && desired.object.spec["replicas"] == 0
     case .administer(.remove): return reason == .claimDeleted || reason == .memberReplaced
@@ -200,7 +207,7 @@ extension Step {
   var verb: String {
     switch action {
     case .create: "create"
-    case .change: "change"
+    case .change, .patchVolume: "change"
     case .delete: "delete"
     case .orphan: "replace"
     case .restart: "restart"

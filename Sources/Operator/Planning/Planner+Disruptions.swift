@@ -24,7 +24,7 @@ extension Planner {
     blocker = blocker ?? goingOrComing.any.map { "one at a time: Pod \($0) must be ready first" }
     for step in rolls {
       result.append(heldBack(step, by: blocker))
-      blocker = blocker ?? "one at a time: \(step.title) first"
+      if blocksOthers(step) { blocker = blocker ?? "one at a time: \(step.title) first" }
     }
     return result
   }
@@ -39,9 +39,9 @@ extension Planner {
   private func blocksOthers(_ step: Step) -> Bool {
     switch step.reason {
     // A member that is nobody's business holds up nothing.
-    case .unknownMember, .replacementRefused: false
+    case .unknownMember, .replacementRefused, .restartBlocked: false
     // A replacement may be waiting for one of the later steps.
-    case .memberReplaced: step.heldBackBy == nil
+    case .memberReplaced, .volumeKept: step.heldBackBy == nil
     default: true
     }
   }

@@ -8,7 +8,7 @@ extension Planner {
     let cluster = situation.cluster
     // Other survivors are still in the old cluster.
     if cluster.leader == nil, let pod = cluster.recoveringPod { return [recovering(pod, situation)] }
-    if cluster.clusterIDs.count > 1 { return [clustersDiffer(situation)] }
+    if situation.hasRivalClusters { return [clustersDiffer(situation)] }
     guard cluster.clusterIDs.first != nil else { return firstStart(situation) }
     guard cluster.leader != nil else { return leaderless(situation) }
     if let change = cluster.changeInFlight {
@@ -270,9 +270,10 @@ extension Planner {
 }
 
 extension Situation {
-  /// A server that is lost or about to be replaced is neither added nor promoted, and no other waits for that.
+  /// A server that is lost, misplaced or about to be replaced is neither added nor promoted, and no other waits for that.
   fileprivate func mayJoin(_ ordinal: Int) -> Bool {
     deletedClaim(ordinal) == nil && outage(ordinal) == nil && (spec.replicas == 1 || whyReplaced(ordinal) == nil)
+      && !isMisplaced(ordinal)
   }
 }
 

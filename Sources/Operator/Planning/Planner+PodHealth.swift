@@ -34,6 +34,8 @@ extension Planner {
       remedy = "it has the only copy of the log, so bring the node back or restore a backup"
     } else if situation.cluster.leader == nil {
       remedy = "bring the node back if you can, because no server is replaced without a leader"
+    } else if situation.spec.replaceAfter != nil, let obstacle = situation.obstacle(toReplacingUnasked: ordinal) {
+      remedy = "it keeps its volume, because \(obstacle). To replace it anyway: \(situation.replaceCommand(ordinal))"
     } else if situation.whyReplaced(ordinal) != nil {
       remedy = "its replacement is due: see status.plan"
     } else if let time = situation.replacementTime(ordinal) {

@@ -90,7 +90,7 @@ struct QuorumLoss: Sendable, Hashable {
     status.message =
       "\(speaking) of the voters answer and a quorum is \(quorum). If the others will never come back, annotate the "
       + "ProgLog with \(Names.recoverAnnotation)=\(token): \(survivor.identity.name) then continues alone, the "
-      + "others' claims are deleted, and \(cost)"
+      + "others get new volumes in place of theirs, and \(cost)"
     status.abandonedClaims = otherClaims
     status.lostAfter = lostAfter.map(Int64.init(clamping:))
     return status

@@ -3,7 +3,8 @@ import ProgLogClient
 
 /// Replaces a server by one with a new volume, which the scheduler may put on any node.
 ///
-/// The server is removed from the cluster, then its claim is deleted, and then its pod. Once the removal is committed, a quorum of the
+/// Its volume is kept, the server is removed from the cluster, then its claim is deleted, and then its pod.
+/// Once the removal is committed, a quorum of the
 /// others has every earlier entry. If the node returns before the claim is deleted, the server is added again with its volume. If it
 /// returns later, the old process has another incarnation than the new member, and is refused.
 extension Planner {
@@ -49,7 +50,15 @@ extension Planner {
         because: "it has the only copy of the log: set spec.replicas to 3 first, or remove the annotation "
           + Names.replaceAnnotation)
     }
-    let obstacle = situation.obstacle(toReplacing: ordinal)
+    // The step for the outage says why the server stays.
+    guard situation.obstacle(toReplacingUnasked: ordinal) == nil else { return nil }
+    var obstacle = situation.obstacle(toReplacing: ordinal)
+    if !claim.isBeingDeleted, obstacle == nil {
+      if let step = keepVolume(ordinal, isAsked: situation.isReplacementAsked(ordinal), situation) { return step }
+      if situation.isAbandoned(ordinal), !claim.isReplacementRequested {
+        obstacle = situation.obstacle(toAbandoning: ordinal)
+      }
+    }
     guard situation.hasLeftCluster(ordinal) else {
       if obstacle == nil, cluster.leaderPod == name {
         return moveLeadership(situation, because: "it leads, and \(cause)")
@@ -76,14 +85,22 @@ extension Situation {
     "kubectl -n \(builder.identity.namespace) annotate pvc \(Names.claim(name, ordinal)) \(Names.replaceAnnotation)=true"
   }
 
-  /// When `spec.replaceAfter` ends for a server, in seconds since 1970.
-  func replacementTime(_ ordinal: Int) -> Int64? {
-    guard let delay = spec.replaceAfter, spec.replicas > 1, !spec.isHibernated, wanted.contains(ordinal),
-      let outage = outage(ordinal)
-    else { return nil }
-    // A cache may still show the lost pod beside the claim of its successor.
-    guard (claim(ordinal)?.creationSeconds ?? .min) <= outage.since else { return nil }
-    return outage.since + delay
+  /// Whether a replacement may be near. This does not depend on the servers' answers.
+  func mayLoseClaim(_ ordinal: Int) -> Bool {
+    guard let claim = claim(ordinal) else { return false }
+    return claim.isReplacementRequested || abandonedClaims.contains(claim.uid)
+      || spec.replaceAfter != nil && outage(ordinal) != nil
+  }
+
+  /// Whether a person has agreed to the loss of a server's claim.
+  fileprivate func isReplacementAsked(_ ordinal: Int) -> Bool {
+    claim(ordinal)?.isReplacementRequested == true || isAbandoned(ordinal)
+  }
+
+  /// Why `spec.replaceAfter` does not apply to a server that has no other cause for a replacement.
+  func obstacle(toReplacingUnasked ordinal: Int) -> String? {
+    if isReplacementAsked(ordinal) || deletedClaim(ordinal) != nil || yieldsToFormerVolume(ordinal) { return nil }
+    return obstacle(toSucceeding: ordinal)
   }
 
   /// Why a server is to be replaced now, in a clause.
@@ -91,8 +108,8 @@ extension Situation {
     guard let claim = claim(ordinal) else { return nil }
     if claim.isReplacementRequested { return "its claim has the annotation \(Names.replaceAnnotation)" }
     if isAbandoned(ordinal) { return "the recovery gave up its volume" }
-    let isDue = replacementTime(ordinal).map { $0 <= observation.time } ?? false
-    return isDue || claim.isBeingDeleted ? outage(ordinal)?.clause : nil
+    if yieldsToFormerVolume(ordinal) { return "it returns to its former volume" }
+    return isOverdue(ordinal) || claim.isBeingDeleted ? outage(ordinal)?.clause : nil
   }
 
   /// The condition that must hold before the log can do without a server's volume.
@@ -115,7 +132,9 @@ extension Situation {
       "a quorum of the other voters must be ready, caught up and without damage: see \(unsound.joined(separator: ", "))"
   }
 
-  private func hasSoundCopy(_ voter: ClusterMember) -> Bool {
+  var soundVoters: [String] { cluster.voters.filter(hasSoundCopy).map(\.identity.name) }
+
+  func hasSoundCopy(_ voter: ClusterMember) -> Bool {
     guard let ordinal = ordinal(of: voter.identity.name) else { return false }
     return cluster.isCaughtUp(voter) && cluster.reports[voter.identity.name]?.problem == nil
       && pod(ordinal)?.isReady == true && deletedClaim(ordinal) == nil
@@ -126,5 +145,5 @@ extension KubernetesObject {
   fileprivate var replaceRequest: String? {
     metadata[path: "annotations", Names.replaceAnnotation]?.string?.lowercased()
   }
-  fileprivate var isReplacementRequested: Bool { replaceRequest == "true" }
+  var isReplacementRequested: Bool { replaceRequest == "true" }
 }

@@ -19,7 +19,7 @@ extension Planner {
     }
       + stale.compactMap { pod in
         let why = hasNoClaim(pod, situation) ? "its claim is gone, and no new one is made" : staleness(pod, situation)
-        return why.map { repair(pod, $0, situation) }
+        return why.map { blockedRestart(pod, situation) ?? repair(pod, $0, situation) }
       }
   }
 
@@ -89,7 +89,25 @@ extension Planner {
       else { return nil }
       return (rank(pod.name, ordinal, cluster), pod, why)
     }
-    return stale.sorted { $0.rank < $1.rank }.map { roll($0.pod, $0.why, situation) }
+    return stale.sorted { $0.rank < $1.rank }.map {
+      blockedRestart($0.pod, situation) ?? roll($0.pod, $0.why, situation)
+    }
+  }
+
+  /// Whether a change of the spec is yet to stop a server.
+  func mayStop(_ ordinal: Int, _ situation: Situation) -> Bool {
+    situation.pod(ordinal).flatMap { staleness($0, situation) } != nil
+      || situation.claim(ordinal)?.isToBeReplaced == true
+  }
+
+  private func blockedRestart(_ pod: KubernetesObject, _ situation: Situation) -> Step? {
+    guard let ordinal = situation.ordinal(of: pod.name), !situation.lacksKubelet(pod),
+      let obstacle = situation.obstacle(toReturning: ordinal)
+    else { return nil }
+    return refuse(
+      .restartBlocked, situation.reference(pod: ordinal),
+      because: "it keeps its older template, because \(obstacle). If an autoscaler will add one, delete the pod while "
+        + "all others are ready")
   }
 
   /// Why a pod must be made anew, in a clause; nil when it need not, or when that cannot be told yet.

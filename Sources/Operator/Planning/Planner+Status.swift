@@ -212,7 +212,7 @@ extension Step.Reason {
     .volumeTrial, .storageUnavailable, .archiveFailing, .addressInvalid, .routeUnsupported, .routeNotAccepted,
     .externalCertificateInvalid, .externalCertificatePending, .zoneUnavailable, .configurationPending,
     .localBytesTooLarge, .quorumColocated, .replacementRefused, .issuerUnavailable, .certificatePending,
-    .registryUnavailable,
+    .registryUnavailable, .restartBlocked,
   ]
 }
 

@@ -221,6 +221,11 @@ extension Planner {
     guard let (ordinal, claim) = next, let misfit = misfit(claim, situation.builder, isShrinking: true) else {
       return []
     }
+    if situation.outage(ordinal) == nil, let obstacle = situation.obstacle(toReturning: ordinal, withVolume: false) {
+      return [
+        refuse(.restartBlocked, situation.reference(pod: ordinal), because: "it keeps its volume, because \(obstacle)")
+      ]
+    }
     var step = delete(claim, because: misfit)
     let away = situation.wanted.first { ordinal in
       cluster.member(situation.podName(ordinal))?.role != situation.wantedRole(ordinal)

@@ -6,7 +6,7 @@ extension Planner {
   /// After this a trial claim without a volume needs attention. Cloud disks are provisioned within a minute. In seconds.
   static let volumeTrialTimeout: Int64 = 120
   /// The provisioner of storage classes whose volumes an administrator creates. A trial would use up one such volume.
-  private static let staticProvisioner = "kubernetes.io/no-provisioner"
+  static let staticProvisioner = "kubernetes.io/no-provisioner"
 
   /// Why no volume may be replaced yet, as a step's `heldBackBy`; nil: new volumes can be had, or none is needed.
   func replacementObstacle(_ situation: Situation) -> String? {

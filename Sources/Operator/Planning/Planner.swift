@@ -65,6 +65,7 @@ struct Planner: Sendable {
           because: "its controller has not yet seen generation \(statefulSet.generation)"))
     }
     steps += disruptions(situation, isTemplateSettled: isTemplateSettled, canRepair: canRepair)
+    steps += keptVolumes(situation)
     return steps + claimsAtRisk(situation) + surplusClaims(situation) + unready(situation) + colocation(situation)
   }
 

@@ -7,6 +7,7 @@ struct LogState: Sendable {
   let uid: String
   var refusals = Refusals()
   var journal = Journal()
+  var replacements = ReplacementMemory()
   /// The deletions that this process has announced. A new operator announces them again, with a whole grace period.
   var pendingDeletions: [OwnedKind: [PendingDeletion]] = [:]
   /// The value of ``TopicPlan/seenDeleted`` in the last plan.

@@ -11,14 +11,16 @@ struct Observer: Sendable {
   /// Seconds since 1970.
   let time: @Sendable () -> Int64
   let nodeCache = NodeCache()
+  let freeVolumes = FreeVolumeCache()
 
   /// Absence in a cache means little: the object may lack our labels, or be newer than the cache. Before we create
   /// something we ask.
   func observe(
-    _ resource: KubernetesObject, _ planner: Planner, _ refusals: Refusals
+    _ resource: KubernetesObject, _ planner: Planner, _ refusals: Refusals, _ memory: ReplacementMemory
   ) async throws(KubernetesError) -> Assessment {
     var observation = Observation(resource: resource)
     observation.time = time()
+    observation.memory = memory
     observation.capabilities = capabilities()
     observation.refusals = refusals.standing(at: observation.time)
     for type in view.stores.keys where type != .progLog {
@@ -36,7 +38,8 @@ struct Observer: Sendable {
       let support = try await list([.certificate], in: &observation)
       observation.certificateSupport = support
     }
-    try await readNodes(outline, in: &observation)
+    try await readNodes(outline, planner, in: &observation)
+    try await readVolumes(outline, planner, in: &observation)
     observation.record(await ask(observation, credentials(outline.builder, observation)))
     let assessment = planner.assess(observation)
     guard let valid = assessment.valid, try await lookUp(planner.needed(valid), in: &observation) else {
@@ -91,7 +94,7 @@ struct Observer: Sendable {
 
   /// - Returns: whether something was found that was not known.
   @discardableResult
-  private func lookUp(
+  func lookUp(
     _ references: [ObjectReference], in observation: inout Observation
   ) async throws(KubernetesError) -> Bool {
     var isNew = false

@@ -81,12 +81,12 @@ struct Reconciler: Sendable {
     _ resource: KubernetesObject, _ state: inout LogState, logger: Logger
   ) async throws(KubernetesError) -> PassResult {
     state.refusals.expire(at: observer.time())
-    var planned = try await plan(resource, state.refusals)
+    var planned = try await plan(resource, &state)
     let executable = planned.steps.filter(\.isExecutable)
     let failure = try await perform(executable, planned.assessment, &state.refusals, logger: logger)
     var result = PassResult()
     await result.add { () throws(KubernetesError) in
-      if !executable.isEmpty { planned = try await plan(resource, state.refusals) }
+      if !executable.isEmpty { planned = try await plan(resource, &state) }
       let status = try await publish(planned, &state.journal, logger: logger)
       if case .kubernetes(let error) = failure { throw error }
       return delay(planned, status, state.refusals, hasActed: !executable.isEmpty)
@@ -105,8 +105,9 @@ struct Reconciler: Sendable {
   private typealias Planned = (assessment: Assessment, steps: [Step])
 
   /// Observes the current state and plans the steps to take.
-  private func plan(_ resource: KubernetesObject, _ refusals: Refusals) async throws(KubernetesError) -> Planned {
-    var assessment = try await observer.observe(resource, planner, refusals)
+  private func plan(_ resource: KubernetesObject, _ state: inout LogState) async throws(KubernetesError) -> Planned {
+    var assessment = try await observer.observe(resource, planner, state.refusals, state.replacements)
+    state.replacements = assessment.valid?.situation.replacementMemory ?? ReplacementMemory()
     let turn = rollouts.turn(of: assessment, planner, in: view)
     if turn != .none {
       var observation = assessment.observation
@@ -178,6 +179,9 @@ struct Reconciler: Sendable {
     case .forceDelete(let uid):
       do { try await api.forceDelete(pod: key, uid: uid) } catch { throw .kubernetes(error) }
       view.expectations.deleted(type, key, uid: uid)
+    case .patchVolume(let patch):
+      let volume = ObjectKey(namespace: "", name: step.object.name)
+      do { _ = try await api.mergePatch(type, volume, patch) } catch { throw .kubernetes(error) }
     case .orphan(let uid): try await delete(type, key, onlyIf: .uid(uid), .orphan)
     case .certify(let work): try await write(work, situation)
     case .adopt(let owners, let version):
@@ -361,7 +365,7 @@ extension Step.Reason {
   /// Reasons that depend on changes by others that no cache shows.
   fileprivate static let unwatched: Set<Step.Reason> = [
     .notOwned, .deletionPending, .secretMissing, .claimDeleted, .storageUnavailable,
-    .usersSecretMissing, .usersSecretInvalid, .configurationIgnored,
+    .usersSecretMissing, .usersSecretInvalid, .configurationIgnored, .restartBlocked, .volumeKept, .successorFailed,
   ]
 }
 

@@ -5,8 +5,10 @@ import Testing
 
 @testable import Operator
 
-/// A settled log that `log-0` leads. Each `log-N` runs on `node-N`, and one node is spare.
+/// A settled log that `log-0` leads. Each `log-N` runs on `node-N` with its disk `pv-N`, and one node is spare.
 struct NodeLab {
+  static let healing: JSONValue = ["replaceAfter": "100s"]
+
   let cluster = InMemoryCluster()
   var subject: OperatorUnderTest
 
@@ -14,8 +16,14 @@ struct NodeLab {
     subject = OperatorUnderTest(cluster)
     cluster.apply(spec: spec.merging(["replicas": .integer(Int64(replicas))]))
     #expect(try await subject.settle())
-    for number in 0...replicas { setNode(number, isReady: true) }
-    for number in 0..<replicas { place(number, on: number) }
+    for number in 0...replicas {
+      setNode(number, isReady: true)
+      addVolume(number)
+    }
+    for number in 0..<replicas {
+      place(number, on: number)
+      bind(number, to: number)
+    }
     try await pass()
     cluster.forgetWrites()
     cluster.serverState.withLock { $0.changes = [] }
@@ -40,6 +48,45 @@ struct NodeLab {
       subject.sync()
       try await subject.reconcile()
     }
+  }
+
+  /// Lets the operator see the present state now, and again after so many seconds.
+  func watch(for seconds: Int64, times: Int = 5) async throws {
+    try await pass(times: 1)
+    try await pass(after: seconds, times: times)
+  }
+
+  func volume(_ number: Int) -> KubernetesObject? { cluster[.persistentVolume, "pv-\(number)", in: ""] }
+  func policy(_ number: Int) -> String? { volume(number)?.spec["persistentVolumeReclaimPolicy"]?.string }
+
+  func editVolume(_ number: Int, _ patch: JSONValue) {
+    cluster.edit(.persistentVolume, "pv-\(number)", in: "") { $0 = $0.patched(with: patch) }
+  }
+
+  private func addVolume(_ number: Int) {
+    let host = JSONValue.string("node-\(number)")
+    editNode(number, ["metadata": ["labels": [Names.hostLabel: host]]])
+    let term: JSONValue = ["matchExpressions": [["key": .string(Names.hostLabel), "operator": "In", "values": [host]]]]
+    let spec: JSONValue = [
+      "capacity": ["storage": "100Gi"], "persistentVolumeReclaimPolicy": "Delete",
+      "nodeAffinity": ["required": ["nodeSelectorTerms": [term]]],
+    ]
+    editVolume(number, ["spec": spec, "status": ["phase": "Available"]])
+  }
+
+  func bind(_ ordinal: Int, to number: Int) {
+    let name = "data-log-\(ordinal)"
+    cluster.edit(.persistentVolumeClaim, name) { $0["spec"]?["volumeName"] = .string("pv-\(number)") }
+    let claim: JSONValue = ["name": .string(name), "uid": .string(cluster[.persistentVolumeClaim, name]?.uid ?? "")]
+    editVolume(number, ["spec": ["claimRef": claim], "status": ["phase": "Bound"]])
+  }
+
+  mutating func denyVolumes() {
+    let forbidden = KubernetesError.status(APIStatus(code: 403, reason: "Forbidden", message: "no"))
+    let api = FaultyAPI(cluster) {
+      $0.contains("PersistentVolume") && !$0.contains("Claim") ? .failBefore(forbidden) : .pass
+    }
+    subject = OperatorUnderTest(cluster, api: api)
   }
 
   func editNode(_ number: Int, _ patch: JSONValue) {

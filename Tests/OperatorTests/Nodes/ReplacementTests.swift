@@ -5,21 +5,22 @@ import Testing
 @testable import Operator
 
 @Suite struct ReplacementTests {
-  private let healing: JSONValue = ["replaceAfter": "15m"]
+  private let healing = NodeLab.healing
 
   @Test("a server on a dead node leaves the cluster, then loses its claim, and then its pod")
   func heals() async throws {
     let lab = try await NodeLab(healing)
     lab.kill(2)
-    try await lab.pass(after: 899)
+    try await lab.watch(for: 99)
     #expect(lab.changes == [] && lab.degraded.contains("it is replaced at"))
     #expect(try await lab.subject.reconcile() == .seconds(1))
-    try await lab.pass(after: 1, times: 1)
-    #expect(lab.changes == ["remove log-2"] && lab.deletions == [])
+    try await lab.pass(after: 1, times: 2)
+    #expect(lab.changes == ["remove log-2"] && lab.deletions == [] && lab.policy(2) == "Retain")
     try await lab.pass()
     #expect(lab.deletions == ["delete PersistentVolumeClaim data-log-2", "delete Pod log-2 by force"])
     #expect(try await lab.subject.settle())
     #expect(lab.changes == ["remove log-2", "add log-2", "promote log-2"])
+    #expect(lab.policy(2) == "Delete" && lab.volume(2)?.labels == [:] && lab.volume(2)?.annotations == [:])
   }
 
   @Test("without the field, the status names the node and the annotation", arguments: [true, false])
@@ -53,10 +54,11 @@ import Testing
   func returns() async throws {
     let lab = try await NodeLab(healing)
     lab.kill(2)
-    try await lab.pass(after: 900, times: 1)
+    try await lab.watch(for: 100, times: 2)
     lab.setNode(2, isReady: true)
     #expect(try await lab.subject.settle())
     #expect(lab.changes == ["remove log-2", "add log-2", "promote log-2"] && lab.deletions == [])
+    #expect(lab.policy(2) == "Delete")
   }
 
   enum Doubt: CaseIterable { case secondNode, allKubelets, damage, silence, pause }
@@ -74,9 +76,14 @@ import Testing
     case .silence: lab.subject.servers.mute(["log-1"])
     case .pause: lab.cluster.annotate(Names.pausedAnnotation, "true")
     }
-    try await lab.pass(after: 86_400)
+    try await lab.watch(for: 100)
+    lab.requestReplacement(2)
+    try await lab.pass()
     #expect(lab.changes == [] && lab.deletions == [])
-    #expect(try await lab.subject.plan.contains { $0.reason == .memberReplaced && $0.heldBackBy != nil })
+    #expect(
+      try await lab.subject.plan.contains {
+        [.memberReplaced, .volumeKept].contains($0.reason) && $0.heldBackBy != nil
+      })
   }
 
   @Test("several requests are served in turn, and the leader's last")
@@ -95,7 +102,7 @@ import Testing
     lab.setUnschedulable(2)
     try await lab.pass(after: 300)
     #expect(lab.degraded.hasPrefix(isCordoned ? "NodeDrained" : "PodUnschedulable"))
-    try await lab.pass(after: 600)
+    try await lab.pass(after: 100)
     #expect(lab.deletions == (isCordoned ? ["delete PersistentVolumeClaim data-log-2"] : []))
   }
 

@@ -10,9 +10,6 @@ struct Trace {
   /// Passes in which nine servers can be exchanged, one after the other, with space to spare.
   static let healed = 150
 
-  /// Seconds without writes after the fault of one node. In this model, elections and transfers often fail by chance.
-  static let longestOutage = 25
-
   let seed: UInt64
   var mistake: TraceMistake?
   /// Names with two digits, which the API allows no more.
@@ -39,31 +36,11 @@ struct Trace {
   /// In one seed of five the operator loses its way to most servers in the end.
   var isCutOff: Bool { seed % 5 == 0 }
 
-  /// In two seeds of five the pods run on nodes that fail, with local volumes.
+  /// In two seeds of five the pods run on nodes that fail, in a drawn layout.
   var hasNodes: Bool { [1, 3].contains(seed % 5) && !isWide }
 
-  /// A node of the settled log, which does not hold a quorum, fails for good.
-  private func loseNode(_ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]) {
-    guard world.canClientsWrite, subjects.allSatisfy({ !$0.isServing || $0.left.isEmpty }),
-      let victim = world.chance(50) ? world.raft?.leader?.name : world.pods.last?.name,
-      let index = world.nodes.firstIndex(where: { $0.name == world[.pod, victim]?.nodeName })
-    else { return }
-    let lost = world.pods.filter { $0.nodeName == world.nodes[index].name }
-    guard lost.count <= world.pods.count / 2 else { return }
-    world.setFault(TraceNode.Fault.allCases.randomElement(using: &world.random), of: index)
-    var outage = 0
-    for _ in 0..<2 * Self.longestOutage {
-      tick(&world, &history)
-      pass(&subjects, &world, history)
-      if !world.canClientsWrite { outage += 1 }
-    }
-    if outage > Self.longestOutage { return world.violate("clients cannot write for \(outage) s after a node's fault") }
-    for pod in lost where world.spec.replaceAfter == nil { world.requestReplacement(of: pod.name) }
-    finish(&world, &history, &subjects)
-  }
-
   /// Each operator makes a pass with fresh caches and without faults.
-  private func pass(_ subjects: inout [TraceOperator], _ world: inout TraceWorld, _ history: TraceHistory) {
+  func pass(_ subjects: inout [TraceOperator], _ world: inout TraceWorld, _ history: TraceHistory) {
     for index in subjects.indices {
       subjects[index].sync(history, &world, nil)
       _ = subjects[index].pass(&world, nil)
@@ -122,7 +99,7 @@ struct Trace {
       for index in subjects.indices { run(&subjects[index], &world, history, faults) }
     }
     if world.violations.isEmpty { converge(&world, &history, &subjects) }
-    if hasNodes, world.violations.isEmpty { loseNode(&world, &history, &subjects) }
+    if hasNodes, world.violations.isEmpty { disturbLayout(&world, &history, &subjects) }
     if isCutOff, !world.isBeyondHelp { cutOff(&world, &history, &subjects) }
     return world
   }
@@ -142,7 +119,7 @@ struct Trace {
     }
   }
 
-  private func tick(_ world: inout TraceWorld, _ history: inout TraceHistory) {
+  func tick(_ world: inout TraceWorld, _ history: inout TraceHistory) {
     history.record(world)
     world.time += 1
     for installation in world.installations { world.renewals[installation] = world.time }
@@ -151,6 +128,7 @@ struct Trace {
     for entry in due { _ = world.carryOut(entry.request) }
     world.runControllers()
     world.runServers()
+    world.countAbsences()
   }
 
   private func converge(
@@ -166,7 +144,7 @@ struct Trace {
     finish(&world, &history, &subjects)
   }
 
-  private func finish(_ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]) {
+  func finish(_ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]) {
     var left: [Step] = []
     var teams = TraceOperator.TeamsState.unknown
     var quiet = 0

@@ -123,7 +123,11 @@ struct TraceFaults {
   static func heal(_ world: inout TraceWorld) {
     world.tell("all is healed")
     world.mute = []
-    for index in world.nodes.indices { world.setFault(nil, of: index) }
+    for index in world.nodes.indices {
+      world.setFault(nil, of: index)
+      world.nodes[index].freeDisks = .max
+      world.nodes[index].isFull = false
+    }
     for uid in world.disks.keys { world.disks[uid]?.rate = nil }
     for pod in world.pods { world.processes[pod.uid]?.failsProbe = false }
     let isBad = !["logd:1", "logd:2"].contains(world.spec.image)

@@ -64,10 +64,30 @@ enum TraceMistake: String, CaseIterable, Sendable {
   case ignoresNodes
   /// A server is replaced whatever the state of the others.
   case replacesWithoutQuorum
+  /// A server is replaced whether or not its successor has a place of its own.
+  case ignoresPlacement
+  /// A claim is deleted with its volume before the successor exists.
+  case keepsNoVolume
+  /// The timer of a replacement runs from the node's failure, also while everything is down.
+  case countsDowntime
+  /// A pod is restarted although its node is cordoned.
+  case ignoresCordons
 
   func mislead(_ observation: inout Observation) {
     switch self {
     case .ignoresColocation: observation.otherNodes = []
+    case .ignoresPlacement:
+      observation.otherNodes.append(NodeState(name: "imagined", health: .ready, labels: ["disk": "ssd"]))
+      observation.keptVolumes = observation.keptVolumes.map {
+        KubernetesObject($0.content.patched(with: ["metadata": ["annotations": ["proglog.io/kept-node": .null]]]))
+      }
+    case .keepsNoVolume: observation.absent.formUnion(observation.objects.keys.filter { $0.type == .persistentVolume })
+    case .countsDowntime:
+      for claim in observation.all(.persistentVolumeClaim) {
+        observation.memory.absences[claim.uid] = .init(seconds: observation.time, seenAt: observation.time)
+      }
+    case .ignoresCordons:
+      for name in observation.pods.compactMap(\.nodeName) { observation.nodes[name]?.isCordoned = false }
     case .ignoresNodes: observation.nodes = [:]
     case .restartsDuringElection: observation.time += 1000
     case .trustsStorageClass:
@@ -178,7 +198,7 @@ enum TraceMistake: String, CaseIterable, Sendable {
       .leavesForeignKeys, .servesWhatIsAnothers, .trustsRestoredOwners, .deletesTopicsByCache, .trustsStorageClass,
       .deletesUndeletedTopic, .ignoresMirrors, .recordsUnprovedService, .trustsSilence, .deletesQueuesByCache,
       .trustsRestoredQueues, .retriesQueueDeletion, .ignoresKeptQueues, .deletesQueuesUnannounced, .ignoresColocation,
-      .ignoresNodes:
+      .ignoresNodes, .ignoresPlacement, .keepsNoVolume, .countsDowntime, .ignoresCordons:
       return steps
     }
   }

@@ -3,9 +3,9 @@ import ProgLogClient
 
 @testable import Operator
 
-/// A node with local volumes.
+/// A Kubernetes node.
 struct TraceNode {
-  enum Fault: CaseIterable { case dead, deadKubelet, drained, deleted }
+  enum Fault: CaseIterable { case dead, deadKubelet, cordoned, drained, deleted }
 
   /// Kubernetes notices a fault this much later. In seconds.
   static let detection: Int64 = 3
@@ -14,17 +14,23 @@ struct TraceNode {
   var zone: String?
   var fault: Fault?
   var since: Int64 = 0
-  /// The UIDs of the claims whose volumes are here.
+  /// The UIDs of the claims whose volumes were last used here.
   var volumes: Set<String> = []
+  var freeDisks = Int.max
+  /// Other work leaves no room for a new server, which only the scheduler knows.
+  var isFull = false
+  /// The seconds in which it had a fault while the log had a leader.
+  var absence: Int64 = 0
 
-  var hasKubelet: Bool { fault == nil || fault == .drained }
+  var isCordoned: Bool { fault == .cordoned || fault == .drained }
+  var hasKubelet: Bool { fault == nil || isCordoned }
   func isKnownLost(at time: Int64) -> Bool { !hasKubelet && time >= since + Self.detection }
 
   func state(at time: Int64) -> NodeState {
     let lost: NodeState.Health = fault == .deleted ? .deleted : .notReady(since: since + Self.detection)
     return NodeState(
-      name: name, health: isKnownLost(at: time) ? lost : .ready, isCordoned: fault == .drained,
-      labels: ["disk": "ssd", Names.zoneLabel: zone].compactMapValues(\.self))
+      name: name, health: isKnownLost(at: time) ? lost : .ready, isCordoned: isCordoned,
+      labels: ["disk": "ssd", Names.hostLabel: name, Names.zoneLabel: zone].compactMapValues(\.self))
   }
 }
 
@@ -34,8 +40,25 @@ extension TraceWorld {
 
   mutating func addNodes() {
     let zones = Int.random(in: 0...3, using: &random)
-    nodes = (0..<6).map { TraceNode(name: "node-\($0)", zone: zones == 0 ? nil : "zone-\($0 % zones)") }
+    let count = max(3, spec.replicas) + Int.random(in: 0...2, using: &random)
+    storage = TraceStorage.allCases.randomElement(using: &random) ?? .local
+    grantsVolumes = chance(85)
+    objects[.persistentVolume] = [:]
+    nodes = (0..<count).map { TraceNode(name: "node-\($0)", zone: zones == 0 ? nil : "zone-\($0 % zones)") }
     if chance(75) { edit(.progLog, Self.name) { $0["spec"]?["replaceAfter"] = "10s" } }
+  }
+
+  /// Draws how much room the nodes have for further servers, and starts their absences from zero.
+  mutating func drawRoom() {
+    for index in nodes.indices {
+      nodes[index].freeDisks = Int.random(in: 0...1, using: &random)
+      nodes[index].isFull = chance(30)
+      nodes[index].absence = 0
+    }
+  }
+
+  mutating func countAbsences() {
+    for index in nodes.indices where nodes[index].fault != nil && raft?.leader != nil { nodes[index].absence += 1 }
   }
 
   func node(of pod: KubernetesObject) -> TraceNode? { nodes.first { $0.name == pod.nodeName } }
@@ -84,12 +107,13 @@ extension TraceWorld {
     return true
   }
 
+  private func openNodes(for claim: KubernetesObject) -> [Int] {
+    nodes.indices.filter { isUsable(claim, on: nodes[$0]) && !nodes[$0].isCordoned && !nodes[$0].isKnownLost(at: time) }
+  }
+
   private mutating func schedule(_ pod: KubernetesObject) {
-    let claim = claim(ofPod: pod.name).flatMap { $0.isPending || $0.isBeingDeleted ? nil : $0.uid }
-    let home = nodes.firstIndex { $0.volumes.contains(claim ?? "") }
-    let open = nodes.indices.filter {
-      (home ?? $0) == $0 && nodes[$0].fault != .drained && !nodes[$0].isKnownLost(at: time)
-    }
+    let claim = claim(ofPod: pod.name).flatMap { $0.isPending || $0.isBeingDeleted ? nil : $0 }
+    let open = claim.map(openNodes) ?? []
     let taken = pods.compactMap(\.nodeName)
     // Spreading is a preference, which other work on the nodes may defeat.
     let free = chance(85) ? open.first { !taken.contains(nodes[$0].name) } : nil
@@ -100,7 +124,9 @@ extension TraceWorld {
       if pod.unschedulableSince == nil { edit(.pod, pod.name) { $0["status"]?["conditions"] = [condition] } }
       return
     }
-    nodes[index].volumes.insert(claim)
+    for other in nodes.indices { nodes[other].volumes.remove(claim.uid) }
+    nodes[index].volumes.insert(claim.uid)
+    provide(for: claim, on: index)
     let name = nodes[index].name
     let patch: JSONValue = ["spec": ["nodeName": .string(name)], "status": ["conditions": .null]]
     edit(.pod, pod.name) { $0 = $0.patched(with: patch) }
@@ -137,6 +163,31 @@ extension TraceWorld {
     let home = nodes.first { $0.volumes.contains(claim.uid) }
     let isDue = home?.fault != nil && spec.replaceAfter != nil
     let isAsked = claim.isBeingDeleted || claim.annotations[Names.replaceAnnotation] != nil
-    if disks[claim.uid]?.clusterID != nil, !isDue, !isAsked { violate("\(pod) is replaced without a cause") }
+    let isTakenBack = volumes.map { KeptVolume(volume: $0) }.contains { $0.pod == pod && $0.isReserved }
+    guard disks[claim.uid]?.clusterID != nil, !isAsked, !isTakenBack else { return }
+    guard isDue, let absence = home?.absence else { return violate("\(pod) is replaced without a cause") }
+    if absence < spec.replaceAfter ?? 0 { violate("\(pod) is replaced after only \(absence) s with a quorum") }
+  }
+
+  /// A server that runs is stopped for a new template only if some node takes its next pod.
+  mutating func checkReturn(of pod: KubernetesObject) {
+    guard !nodes.isEmpty, isUp(pod), let claim = claim(ofPod: pod.name), !claim.isBeingDeleted else { return }
+    if openNodes(for: claim).isEmpty { violate("\(pod.name) is stopped, and cannot return") }
+  }
+
+  /// Once the nodes are back, a log with a new claim tolerates as many failures of nodes and zones as before.
+  mutating func checkTolerance(since before: TraceWorld) {
+    let renewed = pods.filter { claim(ofPod: $0.name)?.uid != before.claim(ofPod: $0.name)?.uid }.map(\.name)
+    // Where Kubernetes moves a pod with its claim is not the operator's doing.
+    let homes = before.pods.compactMap { (renewed.contains($0.name) ? self[.pod, $0.name] : $0).flatMap(node(of:)) }
+    for domain: (TraceNode) -> String? in [{ $0.name }, { $0.zone }] {
+      func tolerance(_ homes: [TraceNode]) -> Int {
+        let sizes = Dictionary(grouping: homes, by: domain).values.map(\.count).sorted(by: >)
+        return sizes.indices.count { sizes.dropFirst($0 + 1).reduce(0, +) > before.pods.count / 2 }
+      }
+      if tolerance(homes) < tolerance(before.pods.compactMap(node(of:))) {
+        violate("the log tolerates fewer failures after the replacement of \(renewed)")
+      }
+    }
   }
 }

@@ -103,6 +103,7 @@ struct TraceOperator {
       }
     }
     if !executable.isEmpty, let next = plan(resource, world) { (steps, situation) = next }
+    state.replacements = situation.replacementMemory
     left = steps.filter { $0.reason != .quorumColocated }
     if faults?.has(.staleCaches) != true, executable.isEmpty, !resource.isPaused {
       world.check(planner.degraded(steps, situation))
@@ -201,6 +202,8 @@ struct TraceOperator {
     }
     observation.otherNodes = world.nodes.map { $0.state(at: world.time) }
     for node in observation.otherNodes { observation.nodes[node.name] = node }
+    observation.memory = state.replacements
+    world.showVolumes(in: &observation)
     // An object missing from the cache is fetched before it is created.
     if observation.statefulSet == nil { observation[.statefulSet, TraceWorld.name] = world.statefulSet }
     return observation

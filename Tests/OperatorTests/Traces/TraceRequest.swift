@@ -70,6 +70,7 @@ extension TraceWorld {
     case .create(let desired), .change(let desired): return apply(desired, request)
     case .delete(let uid): return deleteClaim(request.step.object, uid, request)
     case .restart(let preconditions): return restart(request.step.object.name, preconditions, request)
+    case .patchVolume(let patch): return patchVolume(patch, request)
     case .orphan(let uid): return orphan(uid)
     case .administer(let change): return administer(change, request)
     case .adopt, .certify, .refresh, .await, .refuse: preconditionFailure("\(request.step) is none of this")
@@ -77,7 +78,7 @@ extension TraceWorld {
   }
 
   /// Whether what happened meanwhile may excuse it.
-  private func isExcused(_ request: TraceRequest) -> Bool { request.isLate || request.disturbances != disturbances }
+  func isExcused(_ request: TraceRequest) -> Bool { request.isLate || request.disturbances != disturbances }
 
   private func isMember(_ name: String, of raft: Raft) -> Bool {
     (raft.members + raft.committed).contains { $0.identity.name == name }
@@ -158,6 +159,7 @@ extension TraceWorld {
     if request.step.reason != .memberReplaced, let objection = objection(toDeleting: claim, of: pod, request) {
       violate("the claim of \(pod) is deleted, but \(objection)")
     }
+    if request.step.reason == .memberReplaced { checkCopy(on: claim) }
     markDeleted(object.type, object.name)
     return .deleted(object.type, key(object), uid: uid)
   }
@@ -185,6 +187,7 @@ extension TraceWorld {
     guard let pod = self[.pod, name] else { return .deleted(.pod, key(object), uid: preconditions.uid) }
     guard preconditions.hold(of: pod) else { return .refused }
     checkVolume(name, request)
+    if !isExcused(request) { checkReturn(of: pod) }
     if statefulSet.flatMap(Self.image)?.hasSuffix("refused") == true, !isExcused(request) {
       violate("\(name) is stopped, and no pod of the new template can take its place")
     }

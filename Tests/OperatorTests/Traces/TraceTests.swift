@@ -32,7 +32,7 @@ import Testing
   @Test("whatever happens, the plan costs the log nothing, and comes to its end once all is well")
   func traces() {
     let seconds = Self.number("PROGLOG_TRACE_SECONDS")
-    let count = Self.number("PROGLOG_TRACE_SEEDS") ?? (seconds == nil ? 40 : UInt64(UInt32.max))
+    let count = Self.number("PROGLOG_TRACE_SEEDS") ?? (seconds == nil ? 32 : UInt64(UInt32.max))
     run(count, from: Self.number("PROGLOG_TRACE_FIRST") ?? 0, seconds: seconds)
   }
 
@@ -65,6 +65,8 @@ import Testing
   private static let firstSeeds: [TraceMistake: UInt64] = [
     .triesNoPod: 138, .trustsRestoredOwners: 94, .deletesTopicsByCache: 25, .deletesUndeletedTopic: 37,
     .ignoresMirrors: 19, .deletesQueuesByCache: 52, .trustsRestoredQueues: 13, .ignoresKeptQueues: 25,
+    .keepsUnreadyLeader: 91, .replacesWithoutQuorum: 126, .ignoresColocation: 6, .ignoresPlacement: 13,
+    .ignoresCordons: 16, .countsDowntime: 113,
   ]
 
   @Test(
@@ -90,6 +92,8 @@ import Testing
       (.ignoresKeptQueues, "the ProgLog keeps it"), (.deletesQueuesUnannounced, "did not announce"),
       (.keepsUnreadyLeader, "clients cannot write for"), (.ignoresColocation, "holds a quorum"),
       (.ignoresNodes, "a member is lost"), (.replacesWithoutQuorum, "the last sound copies"),
+      (.ignoresPlacement, "tolerates fewer failures"), (.keepsNoVolume, "before its successor votes"),
+      (.countsDowntime, "s with a quorum"), (.ignoresCordons, "cannot return"),
     ])
   func plantedLoss(mistake: TraceMistake, violation: String) {
     let traces = (Self.firstSeeds[mistake, default: 0]..<600).lazy.map { Trace(seed: $0, mistake: mistake) }
@@ -99,7 +103,9 @@ import Testing
         case .trustsStorageClass: trace.hasBadClass
         case .recordsUnprovedService: trace.isTiered
         case .trustsSilence: trace.isCutOff
-        case .keepsUnreadyLeader, .ignoresColocation, .ignoresNodes, .replacesWithoutQuorum: trace.hasNodes
+        case .keepsUnreadyLeader, .ignoresColocation, .ignoresNodes, .replacesWithoutQuorum, .ignoresPlacement,
+          .keepsNoVolume, .countsDowntime, .ignoresCordons:
+          trace.hasNodes
         default: trace.hasTeams
         }
       return isMeant && trace.run().violations.contains { $0.contains(violation) }

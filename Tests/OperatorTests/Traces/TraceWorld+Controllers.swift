@@ -7,6 +7,7 @@ import ProgLogClient
 extension TraceWorld {
   mutating func runControllers() {
     if let set = statefulSet, chance(80) { runStatefulSet(set) }
+    runVolumes()
     for pod in pods where !runWithoutKubelet(pod) { runNode(pod) }
     for (name, claim) in objects[.persistentVolumeClaim] ?? [:] {
       if claim.isPending, Self.givesVolumes(claim.spec) {
@@ -55,7 +56,10 @@ extension TraceWorld {
     guard self[.pod, name] == nil else { return }
     let owner: JSONValue = [["kind": "StatefulSet", "uid": .string(set.uid), "controller": true]]
     let claim = Names.claim(set.name, ordinal)
-    if self[.persistentVolumeClaim, claim] == nil, let first = set.spec["volumeClaimTemplates"]?.array?.first {
+    if self[.persistentVolumeClaim, claim] == nil, var first = set.spec["volumeClaimTemplates"]?.array?.first {
+      if !nodes.isEmpty, storage != .static, first[path: "spec", "storageClassName"]?.string == nil {
+        first["spec"]?["storageClassName"] = .string(TraceStorage.defaultClass)
+      }
       let pending = first.setting("status", ["phase": "Pending"])
       let stored = put(.persistentVolumeClaim, claim, Self.givesVolumes(first["spec"]) ? first : pending)
       disks[stored.uid] = Disk(incarnation: "life of \(name) on \(stored.uid)")

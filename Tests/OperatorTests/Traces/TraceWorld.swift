@@ -97,6 +97,11 @@ struct TraceWorld {
   var queues: TraceQueues?
   /// Empty: the pods run without being scheduled.
   var nodes: [TraceNode] = []
+  var storage = TraceStorage.local
+  /// Whether the operator has the rights to PersistentVolumes.
+  var grantsVolumes = true
+  /// The UID of the claim that each volume had last, which is its key in `disks`.
+  var lastClaims: [String: String] = [:]
 
   var violations: [String] = []
   var transcript: [String] = []

@@ -47,6 +47,13 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [get]
+  {{- /* `helm upgrade --reuse-values` from a chart without the value must not turn spec.replaceAfter off. */}}
+  {{- if ne (toString .Values.rbac.volumes) "false" }}
+  # Where a volume can be used, and keeping that of a replaced server until its successor votes.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get, list, patch]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -1,0 +1,113 @@
+import KubernetesClient
+import ProgLogClient
+
+/// Keeps the volume of a replaced server until its successor votes, and takes it back if the successor fails.
+extension Planner {
+  /// The step that must come before a server leaves the cluster or loses its claim, if one is left.
+  func keepVolume(_ ordinal: Int, isAsked: Bool, _ situation: Situation) -> Step? {
+    let observation = situation.observation
+    let name = situation.podName(ordinal)
+    guard observation.volumeAccess != .denied, let reference = situation.volumeReference(ordinal),
+      !observation.absent.contains(reference), !situation.isVolumeKept(ordinal),
+      // A successor that has never voted has nothing to add to the volume before it.
+      situation.formerVolumes(ordinal).isEmpty || situation.cluster.member(name)?.role == .voter
+    else { return nil }
+    guard let volume = situation.volume(ordinal) else {
+      return pending(.volumeKept, reference, because: "the operator must read it before it replaces Pod \(name)")
+    }
+    let patch = KeptVolume.patchToKeep(
+      volume, of: name, logUID: observation.resource.uid,
+      clusterID: situation.isAbandoned(ordinal) ? nil : situation.cluster.leader?.clusterID,
+      home: isAsked ? nil : situation.place(ordinal))
+    return Step(
+      action: .patchVolume(patch), object: reference, reason: .volumeKept,
+      because: "it must outlive its claim until the successor of Pod \(name) has the log")
+  }
+
+  func keptVolumes(_ situation: Situation) -> [Step] {
+    guard !situation.spec.isHibernated else { return [] }
+    return situation.keptVolumes.compactMap { kept in
+      situation.ordinal(of: kept.pod).flatMap { step(for: kept, $0, situation) }
+    }
+  }
+
+  private func step(for kept: KeptVolume, _ ordinal: Int, _ situation: Situation) -> Step? {
+    func letGo(_ cause: String) -> Step {
+      Step(
+        action: .patchVolume(kept.patchToLetGo), object: kept.reference, reason: .volumeReleased,
+        because: "\(cause), so it follows its own reclaim policy again")
+    }
+    guard situation.wanted.contains(ordinal) else {
+      return situation.soundVoters.count >= situation.spec.replicas ? letGo(situation.spec.sizeClause) : nil
+    }
+    if situation.isEstablished(ordinal) { return letGo("Pod \(kept.pod) has the log") }
+    guard kept.reference != situation.volumeReference(ordinal) else { return nil }
+    if kept.volume.isReplacementRequested { return letGo("it has the annotation \(Names.replaceAnnotation)") }
+    guard let failure = situation.failure(ofSuccessor: ordinal, to: kept) else {
+      return pending(.volumeKept, kept.reference, because: "it is kept until Pod \(kept.pod) has the log")
+    }
+    if situation.volumeToTakeBack(ordinal)?.reference == kept.reference {
+      guard kept.isReleased else { return pending(.volumeKept, kept.reference, because: "it is being taken back") }
+      return Step(
+        action: .patchVolume(kept.patchToTakeBack), object: kept.reference, reason: .volumeTakenBack,
+        because: "the new Pod \(kept.pod) \(failure), and can return to this volume")
+    }
+    return Step(
+      action: .refuse, object: kept.reference, reason: .successorFailed,
+      because: "it is kept, because the new Pod \(kept.pod) \(failure). Bring the old node back, or make room on "
+        + "another and replace the server again. To go on without this volume: kubectl annotate pv "
+        + "\(kept.volume.name) \(Names.replaceAnnotation)=true", isFailure: true)
+  }
+}
+
+extension Situation {
+  var keptVolumes: [KeptVolume] { observation.keptVolumes.map { KeptVolume(volume: $0) } }
+
+  func isVolumeKept(_ ordinal: Int) -> Bool { keptVolumes.contains { $0.reference == volumeReference(ordinal) } }
+
+  /// Whether the scheduler has put a successor that nobody asked for closer to other voters than its predecessor was.
+  func isMisplaced(_ ordinal: Int) -> Bool {
+    formerVolumes(ordinal).compactMap(\.home).contains {
+      pod(ordinal)?.nodeName != nil && isCrowded(ordinal, at: place(ordinal), comparedTo: $0)
+    }
+  }
+
+  /// Whether a failed successor's claim is in the way of the volume that is being taken back.
+  func yieldsToFormerVolume(_ ordinal: Int) -> Bool {
+    volumeToTakeBack(ordinal)?.isReserved == true && volumeReference(ordinal) != nil
+  }
+
+  fileprivate func formerVolumes(_ ordinal: Int) -> [KeptVolume] {
+    keptVolumes.filter { $0.pod == podName(ordinal) && $0.reference != volumeReference(ordinal) }
+  }
+
+  fileprivate func volumeToTakeBack(_ ordinal: Int) -> KeptVolume? {
+    formerVolumes(ordinal).first { kept in
+      kept.clusterID != nil && kept.clusterID == recordedClusterID && suits(kept.volume, ordinal)
+        && !isVolumeKept(ordinal) && failure(ofSuccessor: ordinal, to: kept) != nil
+        && openNodes(for: ordinal, comparedTo: kept.home).contains { $0.reaches(kept.volume) }
+    }
+  }
+
+  /// Whether a server has its role and the log, and is to stay.
+  fileprivate func isEstablished(_ ordinal: Int) -> Bool {
+    guard let member = cluster.member(podName(ordinal)), cluster.changeInFlight == nil else { return false }
+    return member.role == wantedRole(ordinal) && hasSoundCopy(member) && whyReplaced(ordinal) == nil
+      && !abandonedClusterIDs.contains(cluster.leader?.clusterID ?? "")
+  }
+
+  /// Why a successor does not come to vote, as a predicate.
+  fileprivate func failure(ofSuccessor ordinal: Int, to kept: KeptVolume) -> String? {
+    guard let pod = pod(ordinal), cluster.member(pod.name)?.role != .voter, claim(ordinal)?.isBeingDeleted == false
+    else { return nil }
+    if isMisplaced(ordinal) { return "was scheduled to the node or zone of another voter, where it does not join" }
+    if lacksKubelet(pod) { return "has lost its node" }
+    guard !pod.isReady, cluster.reports[pod.name] == nil, let since = pod.readinessChange ?? pod.unschedulableSince
+    else {
+      return nil
+    }
+    // A person who asked for a new volume would rather wait for an autoscaler than get the old one back.
+    let patience = kept.home == nil ? Planner.schedulingTimeout : Self.returnGrace
+    return observation.time - since >= patience ? "has not started within \(patience) s" : nil
+  }
+}

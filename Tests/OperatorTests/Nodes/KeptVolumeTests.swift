@@ -1,0 +1,116 @@
+import KubernetesClient
+import ProgLogClient
+import Testing
+
+@testable import Operator
+
+/// The old copy goes last, and no server is given up or stopped unless the next one has a place.
+@Suite struct KeptVolumeTests {
+  enum Lack: CaseIterable {
+    case spareNode, spareZone, largeNode, disk, rights, need
+  }
+
+  @Test("a server stays a member with its volume if a successor would be no gain", arguments: Lack.allCases)
+  func stays(lack: Lack) async throws {
+    var lab = try await NodeLab(NodeLab.healing.merging(["resources": ["requests": ["memory": "8Gi"]]]))
+    var words = "no node would take a new server"
+    switch lack {
+    case .spareNode: lab.cluster.remove(.node, "node-3", in: "")
+    case .spareZone:
+      for (number, zone) in ["a", "b", "c", "a"].enumerated() {
+        lab.editNode(number, ["metadata": ["labels": [Names.zoneLabel: .string(zone)]]])
+      }
+    case .largeNode: lab.editNode(3, ["status": ["allocatable": ["memory": "4Gi"]]])
+    case .disk:
+      lab.cluster.remove(.persistentVolume, "pv-3", in: "")
+      words = "has a free PersistentVolume"
+    case .rights:
+      lab.denyVolumes()
+      words = "rbac.volumes"
+    case .need:
+      lab.editVolume(2, ["spec": ["nodeAffinity": .null]])
+      words = "another node can use its volume"
+    }
+    lab.kill(2)
+    try await lab.watch(for: 100)
+    #expect(lab.changes == [] && lab.deletions == [] && lab.policy(2) == "Delete")
+    #expect(lab.degraded.hasPrefix("NodeLost") && lab.degraded.contains(words))
+  }
+
+  @Test("a pod that is pending for its resources keeps a volume that can move, though its former node is cordoned")
+  func typo() async throws {
+    let lab = try await NodeLab(NodeLab.healing)
+    lab.editVolume(2, ["spec": ["nodeAffinity": .null]])
+    lab.editNode(2, ["spec": ["unschedulable": true]])
+    lab.setUnschedulable(2)
+    try await lab.watch(for: 100)
+    #expect(lab.changes == [] && lab.deletions == [])
+  }
+
+  @Test("the timer stands still while there is no quorum, or the operator is away", arguments: [true, false])
+  func powerCut(isSeen: Bool) async throws {
+    let lab = try await NodeLab(NodeLab.healing)
+    lab.kill(2)
+    if isSeen { lab.subject.servers.mute(["log-0", "log-1"]) }
+    try await lab.watch(for: isSeen ? 100 : 3600)
+    lab.subject.servers.mute([])
+    try await lab.watch(for: 90)
+    #expect(lab.changes == [])
+    try await lab.pass(after: 10)
+    #expect(lab.changes == ["remove log-2"])
+  }
+
+  @Test("a successor that is pending or beside another voter gives way to the old volume", arguments: [true, false])
+  func takesBack(isPending: Bool) async throws {
+    var lab = try await NodeLab(NodeLab.healing)
+    lab.kill(2)
+    try await lab.watch(for: 100)
+    lab.cluster.runControllers()
+    lab.editVolume(2, ["status": ["phase": "Released"]])
+    lab.bind(2, to: 3)
+    if isPending { lab.setUnschedulable(2) } else { lab.place(2, on: 0) }
+    lab.subject = OperatorUnderTest(lab.cluster)
+    lab.cluster.forgetWrites()
+    try await lab.pass(after: Situation.returnGrace)
+    #expect(lab.degraded.hasPrefix("SuccessorFailed") && lab.changes == ["remove log-2"] && lab.deletions == [])
+    lab.setNode(2, isReady: true)
+    try await lab.pass(after: 20)
+    #expect(lab.volume(2)?.spec["claimRef"] == ["name": "data-log-2"] && lab.policy(2) == "Retain")
+    #expect(lab.deletions.first == "delete PersistentVolumeClaim data-log-2")
+    lab.editVolume(2, ["metadata": ["annotations": [Names.replaceAnnotation: "true"]]])
+    try await lab.pass(times: 1)
+    #expect(lab.policy(2) == "Delete" && lab.volume(2)?.spec[path: "claimRef", "uid"]?.string != nil)
+  }
+
+  @Test("a pod on a cordoned node is restarted only if it can go elsewhere", arguments: [true, false])
+  func cordoned(canMove: Bool) async throws {
+    let lab = try await NodeLab(NodeLab.healing)
+    for number in 0...2 { lab.editNode(number, ["spec": ["unschedulable": true]]) }
+    if canMove { lab.editVolume(2, ["spec": ["nodeAffinity": .null]]) }
+    lab.cluster.edit(.progLog, "log") { $0["spec"]?["podLabels"] = ["team": "logs"] }
+    try await lab.pass(times: 1)
+    lab.cluster.runControllers()
+    try await lab.pass(times: 2)
+    #expect(lab.deletions == (canMove ? ["delete Pod log-2"] : []) && lab.degraded.hasPrefix("RestartBlocked"))
+    for number in 0...2 { lab.editNode(number, ["spec": ["unschedulable": false]]) }
+    #expect(try await lab.subject.settle())
+    #expect(lab.deletions.sorted() == (0...2).map { "delete Pod log-\($0)" })
+  }
+
+  @Test("a recovery leaves a reader's claim until there is a second copy", arguments: [true, false])
+  func recovery(hasRights: Bool) async throws {
+    var lab = try await NodeLab(["readers": 1])
+    if !hasRights { lab.denyVolumes() }
+    for number in 1...2 { lab.kill(number) }
+    try await lab.pass(after: 600)
+    lab.cluster.annotate(Names.recoverAnnotation, try #require(lab.status[path: "recovery", "token"]?.string))
+    try await lab.pass(times: 10)
+    let given = hasRights ? [1, 2] : [1]
+    #expect(
+      lab.deletions.filter { $0.contains("Claim") } == given.map { "delete PersistentVolumeClaim data-log-\($0)" })
+    #expect(!hasRights || given.allSatisfy { lab.policy($0) == "Retain" })
+    #expect(try await lab.subject.settle())
+    #expect(
+      lab.cluster.voters.count == 3 && lab.status["plan"] == [] && given.allSatisfy { lab.policy($0) == "Delete" })
+  }
+}
