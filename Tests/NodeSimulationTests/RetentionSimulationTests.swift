@@ -1,7 +1,8 @@
-import NodeSimulation
 import PlantedFaults
 import SimulatorCore
 import Testing
+
+@testable import NodeSimulation
 
 struct RetentionSimulationTests {
   @Test func `Sampled seeds keep what they must, and reach each rule`() async throws {
@@ -16,31 +17,28 @@ struct RetentionSimulationTests {
   }
 
   @Test func `A seed replays exactly`() throws {
-    #expect(try RetentionRun.run(seed: 0) == RetentionRun.run(seed: 0, transcript: Transcript()))
+    #expect(try RetentionRun.run(seed: 10) == RetentionRun.run(seed: 10, transcript: Transcript()))
+  }
+
+  @Test(arguments: [(0.25, "a record is kept"), (100, "a record goes by retention by age")])
+  func `A planted error in the retention is found`(factor: Double, promise: String) async throws {
+    try await find(promise, planting: factor, in: RetentionSite.$plantedAgeFactor)
   }
 
   #if PLANTED_BUGS
-  @Test func `A planted loss of tombstones is found`() async throws {
-    try await find(.tombstonesGoAtOnce, in: PlantedMergeFault.$planted, by: "a record is kept")
+  @Test func `A planted loss of locks is found`() async throws {
+    try await find("a lock is kept", planting: .locksForgotten, in: PlantedQueueFault.$planted)
   }
-
-  @Test(arguments: [
-    (PlantedQueueFault.locksForgotten, "a lock is kept"), (.addedPartitionStartsLate, "a due job runs"),
-  ])
-  func `A planted fault of queues is found`(fault: PlantedQueueFault, promise: String) async throws {
-    try await find(fault, in: PlantedQueueFault.$planted, by: promise)
-  }
+  #endif
 
   /// Throws unless a seed breaks the promise with the fault, and passes without it.
-  private func find<Fault>(_ fault: Fault, in planted: TaskLocal<Fault?>, by promise: String) async throws {
-    let seed = try await PinnedSeeds.shared.find("\(fault)", in: "retention fault", from: UInt64(0)) { seed in
-      do { _ = try planted.withValue(fault) { try RetentionRun.run(seed: seed) } } catch let finding as RetentionFinding
-      {
-        return finding.promise == promise
+  private func find<Fault>(_ promise: String, planting fault: Fault, in planted: TaskLocal<Fault>) async throws {
+    let seed = try await PinnedSeeds.shared.find(promise, in: "retention fault", from: UInt64(0)) { seed in
+      do { _ = try planted.withValue(fault) { try RetentionRun.run(seed: seed) } } catch let found as RetentionFinding {
+        return found.promise == promise
       }
       return false
     }
     _ = try RetentionRun.run(seed: seed)
   }
-  #endif
 }

@@ -20,6 +20,9 @@ final class RetentionSite {
   private static let patience = Duration.seconds(150)
   private static let outageAtAnyStep = TimeAmount.seconds(20)
 
+  /// A test plants a fault with this: the nodes get a `retention-age` that is so many times what the model was told.
+  @TaskLocal static var plantedAgeFactor = 1.0
+
   let scheduler: Scheduler
   let recorder: Recorder
   let cluster: Cluster
@@ -70,7 +73,8 @@ final class RetentionSite {
     if services.store != nil { rules.archiveRetention = dice.pick([.days(2), .days(7), .days(30)]) }
     if dice.chance(perMille: 300) { rules.offsetsRetention = .days(dice.within(1...40)) }
     cluster.settings.offsetsRetention = rules.offsetsRetention
-    cluster.settings.retention = RetentionPolicy(maximumBytes: rules.bytes.map(UInt64.init), maximumAge: rules.age)
+    cluster.settings.retention = RetentionPolicy(
+      maximumBytes: rules.bytes.map(UInt64.init), maximumAge: rules.age.map { $0 * Self.plantedAgeFactor })
     if let retention = rules.archiveRetention { services.settings.archiveRetention = retention }
     services.settings.eraseWithin = rules.erasureMargin + (rules.archiveRetention ?? .zero)
     return rules
