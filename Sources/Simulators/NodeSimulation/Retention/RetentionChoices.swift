@@ -77,7 +77,8 @@ enum RetentionOperation: String, CaseIterable {
 
   var concernsJobs: Bool { [.produce, .work, .respond, .redrive, .trim, .restartMember].contains(self) }
 
-  /// The share of the seeds that draw it. Each seed lacks many operations, so that those do not hide the others' faults.
+  /// The share of the seeds that draw it. Each seed lacks many operations, so that those do not hide the others'
+  /// faults.
   var percentOfSeeds: Int {
     switch self {
     case .produce, .createTopic, .raiseVersion: 100

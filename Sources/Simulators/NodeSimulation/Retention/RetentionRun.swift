@@ -6,7 +6,8 @@ import ReplicatedState
 import Replication
 package import SimulatorCore
 
-/// Months in the life of a cluster. Users act one at a time, and after each act the cluster is compared with the ``RetentionModel``.
+/// Months in the life of a cluster. Users act one at a time, and after each act the cluster is compared with the
+/// ``RetentionModel``.
 package final class RetentionRun {
   typealias Done<Value> = (Result<Value, BrokerError>) -> Void
 

@@ -242,7 +242,8 @@ extension RetentionModel {
     job.pause.map { $0.backoff != nil || !isOver($0, for: job) } ?? false
   }
 
-  /// A wait ends when the wall clock says so, or when one leader has run for its length. A lock ignores changes of the clock.
+  /// A wait ends when the wall clock says so, or when one leader has run for its length. A lock ignores changes of the
+  /// clock.
   private func isOver(_ pause: ModelJob.Pause, for job: ModelJob) -> Bool {
     let isLock = pause.backoff != nil
     let duration = pause.duration + (isLock ? Self.lockExtension : .zero)

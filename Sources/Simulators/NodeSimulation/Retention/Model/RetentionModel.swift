@@ -1,6 +1,7 @@
 /// Says what a cluster must keep, may delete and must have deleted, and when a job must have run.
 ///
-/// It knows the true time, what users did and what they were told. It follows the manual, and imports nothing of the server.
+/// It knows the true time, what users did and what they were told. It follows the manual, and imports nothing of the
+/// server.
 struct RetentionModel {
   /// The settings of `logd` that keep the most among the voters.
   struct ClusterRules {

@@ -116,8 +116,8 @@ struct Timeline {
     return now.trueTime - start.trueTime + granted + Self.tolerance >= age
   }
 
-  /// Whether the cluster must know that `age` has passed. Each wrong clock may delay that by its error, but no more than
-  /// by starting the count again. Downtime is sure to count only if the clocks have always been right.
+  /// Whether the cluster must know that `age` has passed. Each wrong clock may delay that by its error, but no more
+  /// than by starting the count again. Downtime is sure to count only if the clocks have always been right.
   func hasSurelyPassed(_ age: Duration, since start: Point) -> Bool {
     guard !clockSteps.isEmpty else { return now.trueTime - start.trueTime >= age }
     let delay = clockSteps[start.clockChanges...].reduce(Duration.zero) { $0 + min($1, age) }
