@@ -34,6 +34,13 @@ struct ReleasedLog: Sendable, CustomTestStringConvertible {
     let list = try JSONDecoder().decode(JSONValue.self, from: Data(text.utf8))
     let cluster = InMemoryCluster()
     for item in list["items"]?.array ?? [] { cluster.restore(KubernetesObject(item)) }
+    // The recording lacks the node, and no server is restarted on a node that is gone.
+    if let pod = cluster[.pod, "log-0"], let node = pod.nodeName {
+      cluster.edit(.node, node, in: "") { content in
+        content["metadata"]?["labels"] = pod.spec["nodeSelector"]
+        content["status"] = ["conditions": [["type": "Ready", "status": "True"]]]
+      }
+    }
     cluster.adoptRevisions()
     let identity = NodeIdentity(name: "log-0", incarnation: "of \(release)")
     cluster.serverState.withLock { state in
