@@ -41,7 +41,8 @@ package struct HeldSpace: Sendable {
     case .unfinished: return "\(subject) has not finished the job at offset \(offset)\(remedyForUnfinished)"
     case .deadLetter:
       return "the job at offset \(offset) is a dead letter of \(subject): "
-        + "send it back with 'logctl queues redrive', or trim the dead-letter topic"
+        + "send it back with 'logctl queues redrive', or trim the dead-letter topic that has it. If the queue had another one then, "
+        + "set that again first"
     case .unread(let group):
       let reader = namingGroups ? "group \(group.debugDescription)" : "a group that 'logctl cluster status' names"
       return "\(reader) has not read offset \(offset): start its consumers, or delete the group"

@@ -27,15 +27,19 @@ extension QueueHandle {
           in: topic.settings, isNamed: isNamed,
           mayTrim: gate.allows(.deleteRecords, on: topic.name.rawValue, to: caller))
         // Workers often repeat the creation when they start, which must not take the authority away.
-        if !isNamed || authority != .nothing { notes.authorities[topic.partitions[0]] = authority }
+        // A redrive's queue has also passed other queues' letters, so it must never get a wider one.
+        if !isNamed || notes.authorities[topic.partitions[0]] ?? .nothing == .nothing {
+          notes.authorities[topic.partitions[0]] = authority
+        }
       }
     }
     let former = self.settings.deadLetterTopic
     if former != settings.deadLetterTopic,
-      group?.partitions.contains(where: { $0.value.totals.deadLetters > 0 }) == true,
-      let topic = (table.topicsByName + table.deletedTopics).first(where: { $0.name.rawValue == former })
+      group?.partitions.contains(where: { $0.value.totals.deadLetters > 0 }) == true
     {
-      notes.letterTopics.insert(topic.partitions[0])
+      for topic in table.topicsByName + table.deletedTopics where topic.name.rawValue == former {
+        notes.letterTopics.insert(topic.partitions[0])
+      }
     }
     notes.record(operations, after: group?.partitions ?? [:], in: table)
     stored = notes.stored(in: stored)

@@ -78,6 +78,7 @@ class Retention(Case):
         self.assert_starts({recreated.name: 1})
         self.node.logctl("topics", "delete", f"{recreated.name}.dead", "--yes")
         self.node.logctl("topics", "create", f"{recreated.name}.dead")
+        self.node.logctl("queues", "alter", recreated.name, "--no-dead-letters")
         # The trim takes effect with a review of all queues' letters.
         self.trim(f"{moved.name}.dead", 1)
         self.assert_starts({worked.name: 1, f"{worked.name}.dead": 0, moved.name: 2, recreated.name: 1})
