@@ -19,9 +19,12 @@ extension Planner {
       volume, of: name, logUID: observation.resource.uid,
       clusterID: situation.isAbandoned(ordinal) ? nil : situation.cluster.leader?.clusterID,
       home: isAsked ? nil : situation.place(ordinal))
+    // An operator that may not change volumes goes on only if a person has asked, and meanwhile holds up nothing else.
+    let refusal = observation.refusals[.patchVolume(patch)]
+    guard refusal == nil || !isAsked else { return nil }
     return Step(
       action: .patchVolume(patch), object: reference, reason: .volumeKept,
-      because: "it must outlive its claim until the successor of Pod \(name) has the log")
+      because: "it must outlive its claim until the successor of Pod \(name) has the log", heldBackBy: refusal)
   }
 
   func keptVolumes(_ situation: Situation) -> [Step] {
@@ -43,8 +46,9 @@ extension Planner {
     if situation.isEstablished(ordinal) { return letGo("Pod \(kept.pod) has the log") }
     guard kept.reference != situation.volumeReference(ordinal) else { return nil }
     if kept.volume.isReplacementRequested { return letGo("it has the annotation \(Names.replaceAnnotation)") }
+    let wayOut = "To go on without this volume: kubectl annotate pv \(kept.volume.name) \(Names.replaceAnnotation)=true"
     guard let failure = situation.failure(ofSuccessor: ordinal, to: kept) else {
-      return pending(.volumeKept, kept.reference, because: "it is kept until Pod \(kept.pod) has the log")
+      return pending(.volumeKept, kept.reference, because: "it is kept until Pod \(kept.pod) has the log. \(wayOut)")
     }
     if situation.volumeToTakeBack(ordinal)?.reference == kept.reference {
       guard kept.isReleased else { return pending(.volumeKept, kept.reference, because: "it is being taken back") }
@@ -55,8 +59,7 @@ extension Planner {
     return Step(
       action: .refuse, object: kept.reference, reason: .successorFailed,
       because: "it is kept, because the new Pod \(kept.pod) \(failure). Bring the old node back, or make room on "
-        + "another and replace the server again. To go on without this volume: kubectl annotate pv "
-        + "\(kept.volume.name) \(Names.replaceAnnotation)=true", isFailure: true)
+        + "another and replace the server again. \(wayOut)", isFailure: true)
   }
 }
 
@@ -108,6 +111,8 @@ extension Situation {
     }
     // A person who asked for a new volume would rather wait for an autoscaler than get the old one back.
     let patience = kept.home == nil ? Planner.schedulingTimeout : Self.returnGrace
-    return observation.time - since >= patience ? "has not started within \(patience) s" : nil
+    // A pod that was never scheduled may outlive its old claim.
+    let start = max(since, claim(ordinal)?.creationSeconds ?? since)
+    return observation.time - start >= patience ? "has not started within \(patience) s" : nil
   }
 }

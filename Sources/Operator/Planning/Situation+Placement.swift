@@ -42,18 +42,26 @@ extension Situation {
     }
   }
 
+  /// Admission may add tolerations to each pod, which only the present pod shows.
+  private func nextPod(_ ordinal: Int) -> ProgLogSpec.PodSettings {
+    var settings = spec.pods
+    let present = pod(ordinal)?.spec["tolerations"]?.array ?? []
+    settings.tolerations = .array((settings.tolerations?.array ?? []) + present)
+    return settings
+  }
+
   /// The nodes that accept a server's pod, without those where it would be more crowded than at `home`.
   func openNodes(for ordinal: Int, comparedTo home: Place?) -> [NodeState] {
     let nodes = observation.otherNodes.filter { observation.nodes[$0.name] == nil } + observation.nodes.values
     return nodes.filter { node in
       let place = Place(node: node.name, zone: node.zone)
-      return node.accepts(spec.pods) && home.map { isCrowded(ordinal, at: place, comparedTo: $0) } != true
+      return node.accepts(nextPod(ordinal)) && home.map { isCrowded(ordinal, at: place, comparedTo: $0) } != true
     }
   }
 
   /// The node of a pod, if it would not take the next one.
   func closedNode(_ ordinal: Int) -> NodeState? {
-    pod(ordinal)?.nodeName.flatMap { observation.nodes[$0] }.flatMap { $0.accepts(spec.pods) ? nil : $0 }
+    pod(ordinal)?.nodeName.flatMap { observation.nodes[$0] }.flatMap { $0.accepts(nextPod(ordinal)) ? nil : $0 }
   }
 
   /// Why a pod might not run again if it were stopped, with the remedy.

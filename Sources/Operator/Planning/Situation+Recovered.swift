@@ -39,7 +39,8 @@ extension Situation {
     let others = voting.filter { podName($0) != cluster.leaderPod }
     let isRoomMade = others.contains { !isAbandoned($0) || deletedClaim($0) != nil }
     let first = others.first { report(of: podName($0)) == nil } ?? others.first
-    return !isRoomMade && ordinal == first ? nil : "a second voter must have the recovered log first"
+    return !isRoomMade && ordinal == first
+      ? nil : "a second voter must have the recovered log first. To go on anyway: \(replaceCommand(ordinal))"
   }
 
   /// Whether the last recovery lets the operator delete a server's volume.

@@ -97,6 +97,20 @@ import Testing
     #expect(lab.deletions.sorted() == (0...2).map { "delete Pod log-\($0)" })
   }
 
+  @Test("a toleration that admission has added blocks no restart")
+  func addedToleration() async throws {
+    let lab = try await NodeLab(NodeLab.healing)
+    for number in 0...2 {
+      lab.editNode(number, ["spec": ["taints": [["key": "spot", "effect": "NoSchedule"]]]])
+      lab.editPod(number, ["spec": ["tolerations": [["key": "spot", "operator": "Exists"]]]])
+    }
+    lab.cluster.edit(.progLog, "log") { $0["spec"]?["podLabels"] = ["team": "logs"] }
+    try await lab.pass(times: 1)
+    lab.cluster.runControllers()
+    try await lab.pass(times: 2)
+    #expect(lab.deletions == ["delete Pod log-2"] && !lab.degraded.hasPrefix("RestartBlocked"))
+  }
+
   @Test("a recovery leaves a reader's claim until there is a second copy", arguments: [true, false])
   func recovery(hasRights: Bool) async throws {
     var lab = try await NodeLab(["readers": 1])
