@@ -35,9 +35,12 @@ final class LetterReviewer {
       }
       let notes = coordinator.notes(of: GroupSettings.redriveQueue(of: queue))
       return letterTopics.flatMap(\.partitions).compactMap(topics.partition).reduce(into: [:]) { sources, partition in
+        // The job of a letter that a redrive could not send may be its only copy.
+        var skipped = notes[partition.number].skipped
+        skipped.extend(over: notes[partition.number].unsent, logStart: partition.startOffset)
         sources[partition.number] = OpenLetters.Source(
           offsets: partition.startOffset..<partition.nextOffset, redrive: redrive?.partitions[partition.number],
-          skipped: notes[partition.number].skipped)
+          skipped: skipped)
       }
     }
 

@@ -11,7 +11,7 @@ package struct OpenLetters: Sendable {
     var redrive: QueueProgress?
     var skipped: Range<Offset>
 
-    /// - Parameter skipped: the letters that a reset or a purge of the redrive's queue has passed, which a reset undoes.
+    /// - Parameter skipped: the letters that the redrive's queue has passed without sending them, which a reset undoes.
     package init(offsets: Range<Offset>, redrive: QueueProgress?, skipped: Range<Offset>) {
       let first = min(redrive?.start ?? Offset(0), skipped.overlaps(offsets) ? skipped.lowerBound : Offset(.max))
       self.offsets = offsets.clamped(to: first..<Offset(.max))

@@ -144,6 +144,17 @@ class Retention(Case):
         self.assert_starts({f"{refused.name}.dead": 1, f"{bare.name}.dead": 1, trimmed.name: 2})
         self.assert_starts({purged.name: 0, f"{purged.name}.dead": 0})
 
+    def test_a_job_stays_if_a_redrive_cannot_match_its_letter(self):
+        self.create(self.topic(), "--dead-letter-topic=older")
+        flags = "--dead-letter-topic=older", "--config=errors.deadletterqueue.copy.record.enable=false"
+        queue = self.create(self.topic(), *flags)
+        records = [dict(timestamp_milliseconds=time) for time in (1, 1 << 42)]
+        self.node.call("log.v2.Log/Produce", topic=queue.name, records=records)
+        self.reject(queue, queue.take(2))
+        self.node.logctl("queues", "redrive", queue.name)
+        queue.settle(queue.take())
+        self.assert_starts({queue.name: 1})
+
     def test_adding_a_topic_with_ordinary_retention_warns(self):
         self.node.logctl("queues", "alter", self.create(self.topic()).name, "--add-topic", self.topic())
         self.assertIn(b"has ordinary retention", self.node.logctl_errors)
