@@ -2,7 +2,7 @@ package import LogFormat
 
 /// The first record that a partition must keep, in a topic that follows its queues.
 package struct KeptJob: Hashable, Sendable {
-  /// Of two reasons for one record, the earlier case is reported.
+  /// If a record has two reasons, the earlier case is reported.
   package enum Reason: Hashable, Comparable, Sendable {
     case unfinished(queue: String)
     /// The job's letter can still be redriven.
