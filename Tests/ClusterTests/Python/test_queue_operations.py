@@ -126,6 +126,7 @@ class Operations(Case):
         for _ in range(120):
             self.node.produce(noise, "x" * 50_000)
         eventually("retention has run", lambda: self.start_of(noise) > 40)
+        eventually("the leader has read the dead letter", lambda: self.start_of("jobs") > 0)
         self.assertEqual((self.start_of("jobs"), self.start_of("jobs.dead")), (2, 0))
         self.node.logctl("topics", "trim", "jobs", "--before=latest", "--dry-run")
         self.assertIn(b'"other" loses up to 2 unfinished jobs', self.node.logctl_errors)
