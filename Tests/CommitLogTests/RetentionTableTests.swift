@@ -89,6 +89,22 @@ import Testing
     }
   }
 
+  /// The backup's hold ends on day 102, and the clock steps on day 100 or 105. The restore holds for a day from then.
+  @Test(arguments: [(105, -30, false), (100, -30, true), (100, 30, true), (105, 30, false)])
+  func `A restore compares the holds by what is left of them`(day: Int64, step: Int64, keepsOld: Bool) {
+    let daySeconds = RetentionHold.defaultSeconds
+    let old = RetentionHold(.requested, until: 102 * daySeconds, term: 6, sequence: 1)
+    var clocks = ClockHistory()
+    clocks.run(until: Timestamp(milliseconds: day * daySeconds * 1000))
+    clocks.step(to: Timestamp(milliseconds: (day + step) * daySeconds * 1000), hold: old)
+    let restored = RetentionHold(.restored, until: (day + step + 1) * daySeconds)
+    var history = History(hold: old)
+    history.run(
+      .adopt(
+        cluster: "b", term: Term(9), hold: restored, erasedBefore: nil, requestedIndex: LogIndex(0), clocks: clocks))
+    #expect(history.state.retention.hold == (keepsOld ? old : restored))
+  }
+
   @Test(arguments: [(RetentionHold.State.requested, 900, 900), (.requested, 100, 500), (.resumed, 900, 500)])
   func `A restore holds, and keeps a longer hold of its backup`(state: RetentionHold.State, until: Int, kept: Int) {
     var history = History(hold: RetentionHold(state, until: Int64(until), term: 6, sequence: 1))

@@ -91,7 +91,8 @@ extension Replica {
       changeTable(
         .adopt(
           cluster: clusterID, term: term, hold: own.note.hold, erasedBefore: own.note.erasedBefore,
-          requestedIndex: own.requestedIndex > own.erasedIndex ? own.requestedIndex : LogIndex(0)))
+          requestedIndex: own.requestedIndex > own.erasedIndex ? own.requestedIndex : LogIndex(0),
+          clocks: state.clocks.keeper.history))
     }
     guard lacksSpace, status.knowsHold, status.retention.isHeld, let hold = status.retention.note.hold, !hold.wasEnded
     else { return }

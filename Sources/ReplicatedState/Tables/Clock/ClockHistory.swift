@@ -207,8 +207,14 @@ package struct ClockHistory: Hashable, Sendable {
   /// Returns the hold with the end that is in effect. A step of the clock may lengthen a hold, but never shortens it.
   package func adjusting(_ hold: RetentionHold) -> RetentionHold {
     var hold = hold
-    if hold.until == holdEnd, holdShift > Self.toleranceMicroseconds { hold.until += holdShift / 1_000_000 }
+    hold.until = max(hold.until, shiftedEnd(of: hold))
     return hold
+  }
+
+  /// Returns the hold's ``RetentionHold/until`` plus all steps since it was set, which is its end by the present clock.
+  func shiftedEnd(of hold: RetentionHold) -> Int64 {
+    hold.until == holdEnd && abs(holdShift) > Self.toleranceMicroseconds
+      ? hold.until + holdShift / 1_000_000 : hold.until
   }
 
   private mutating func shift(_ hold: RetentionHold, by step: Int64, to time: Timestamp) {

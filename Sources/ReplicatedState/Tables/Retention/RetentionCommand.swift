@@ -5,7 +5,9 @@ package enum RetentionCommand: TableCommand {
   package typealias Table = RetentionTable
 
   /// Moves into the table what a leader has read in the notes of a quorum, and the erasure that it was asked for and has not finished.
-  case adopt(cluster: String, term: Term, hold: RetentionHold?, erasedBefore: Timestamp?, requestedIndex: LogIndex)
+  case adopt(
+    cluster: String, term: Term, hold: RetentionHold?, erasedBefore: Timestamp?, requestedIndex: LogIndex,
+    clocks: ClockHistory? = nil)
   case setHold(RetentionHold)
   case requestErasure(before: LogIndex)
   case finishErasure(before: LogIndex, time: Timestamp)
@@ -20,9 +22,9 @@ package enum RetentionCommand: TableCommand {
     // An earlier leader's clock may be a little ahead of this one.
     let requestTime = state.maximumAppendTime <= time.believable ? state.maximumAppendTime : time
     switch self {
-    case .adopt(let cluster, let term, let hold, let erasedBefore, let requestedIndex):
+    case .adopt(let cluster, let term, let hold, let erasedBefore, let requestedIndex, let clocks):
       guard table.cluster != cluster else { return [] }
-      table.hold = table.hold(withNoted: hold, in: cluster)
+      table.hold = table.hold(withNoted: hold, in: cluster, clocks: clocks)
       table.cluster = cluster
       table.adoptedIn = term
       table.requestErasure(before: requestedIndex, at: requestTime)

@@ -19,11 +19,16 @@ package struct RetentionTable: Hashable, Sendable {
   package init() {}
 
   /// Returns the hold that counts on a member of `cluster` that has this table, and `noted` in its note.
-  package func hold(withNoted noted: RetentionHold?, in cluster: String?) -> RetentionHold? {
+  ///
+  /// - Parameter clocks: Tells a hold that lasts longer from one that has ended before the clocks were set back.
+  package func hold(
+    withNoted noted: RetentionHold?, in cluster: String?, clocks: ClockHistory? = nil
+  ) -> RetentionHold? {
     guard let noted else { return hold }
     if cluster != self.cluster, noted.term == 0 {
       // No leader has set this hold: a restore or a damaged note has. It only yields to one that lasts longer.
-      return hold.map { !$0.wasEnded && $0.until > noted.until } == true ? hold : noted
+      guard let hold, !hold.wasEnded else { return noted }
+      return clocks?.shiftedEnd(of: hold) ?? hold.until > noted.until ? hold : noted
     }
     // An earlier leader's hold is in the table, or was never acknowledged.
     guard noted.term >= adoptedIn.rawValue else { return hold }
