@@ -113,10 +113,11 @@ final class RetentionLab {
     try submit(.version(VersionRaise(version: .version4, supported: supported)))
   }
 
-  /// Creates a topic of one partition, whose records expire at once.
-  func createTopic(_ number: UInt64 = 1) throws -> (id: TopicID, partition: PartitionNumber) {
+  /// Creates a topic of one partition. By default its records expire at once.
+  func createTopic(
+    _ number: UInt64 = 1, settings: TopicSettings = TopicSettings(retentionMilliseconds: 1)
+  ) throws -> (id: TopicID, partition: PartitionNumber) {
     let id = TopicID(high: 1, low: number)
-    let settings = TopicSettings(retentionMilliseconds: 1)
     try submit(.topic(.create(id: id, name: TopicName("t\(number)"), partitions: 1, settings: settings)))
     return (id, try #require(state?.topics.topic(id)?.partitions.first))
   }

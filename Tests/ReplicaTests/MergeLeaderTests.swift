@@ -164,6 +164,23 @@ import Testing
     #expect(actions == [expected])
   }
 
+  /// The first entry of each member, or nil if it does not answer. The entries from 3 on are needed.
+  @Test(
+    "a leader that has lost its oldest segments plans only if no voter can have them",
+    arguments: [
+      ([5, 3, 3], ["hand over to b"]), ([5, 5, 4], ["hand over to c"]), ([5, 5, nil], []), ([5, 5, 6], ["plan"]),
+    ] as [([UInt64?], [String])])
+  mutating func lostSegments(starts: [UInt64?], expected: [String]) throws {
+    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
+    observation.startAfterGap = LogIndex(5)
+    for (peer, start) in zip(Self.peers, starts) {
+      observation.reports[peer]?.firstSegment = LogIndex(start ?? 0)..<LogIndex(9)
+      if start == nil { observation.reports[peer] = nil }
+    }
+    let actions = decide(observation)
+    #expect(actions == expected)
+  }
+
   @Test(
     "a merge ends when a quorum agrees and slow members have had their time",
     arguments: [

@@ -29,6 +29,8 @@ package struct MergePlanner {
     package var allowsSorting = true
     /// Stored files that a merge has lately failed to write again.
     package var skippedFiles: Set<MergedFile> = []
+    /// A member has lost its oldest segments up to this entry. It can get their records back only as merged files.
+    package var lostBefore = LogIndex(0)
 
     package init(retention: RetentionPolicy, segmentBytes: UInt64) {
       (self.retention, self.segmentBytes) = (retention, segmentBytes)
@@ -175,7 +177,8 @@ package struct MergePlanner {
       next = MergePlanner(survey, limits, now: now)
       entries.append(.topicChange(starts, timestamp: now))
     }
-    if isTailOverdue || isTailWasteful || hasPromotedTail || next.tallies[.tail]?.needsErasing == true {
+    let isTailLost = survey.segments.last.map(isLost) == true
+    if isTailOverdue || isTailWasteful || hasPromotedTail || isTailLost || next.tallies[.tail]?.needsErasing == true {
       // First, for any entry before it would make the segment young again.
       entries.insert(.mergeChange(.endSegment, timestamp: now), at: 0)
     }
@@ -413,6 +416,10 @@ package struct MergePlanner {
     survey.segments.last.map { $0.hasCopies && survey.state.mirrors.lastPromotion >= $0.entries.lowerBound } ?? false
   }
 
+  private func isLost(_ segment: LogSurvey.Segment) -> Bool {
+    max(segment.entries.lowerBound, topics.neededFrom) < limits.lostBefore
+  }
+
   private static func isWorthMerging(_ waste: UInt64, of all: UInt64, under pressure: DiskSpace.Pressure) -> Bool {
     switch pressure {
     case .ample: waste > 0 && waste * wasteShare >= all
@@ -543,7 +550,7 @@ package struct MergePlanner {
   /// Segments leave from the front only. So they are judged together, and stay as they are unless enough is to be gained.
   private func segmentsToMerge(under pressure: DiskSpace.Pressure) -> [Int] {
     var (all, waste): (UInt64, UInt64) = (0, 0)
-    var (lastUseful, lastToErase, isOverdue) = (-1, -1, false)
+    var (lastUseful, lastRequired, isOverdue) = (-1, -1, false)
     for index in availableSegments {
       let (segment, tally) = (survey.segments[index], tallies[.segment(index)] ?? Tally())
       let records = segment.recordBytes
@@ -553,11 +560,11 @@ package struct MergePlanner {
       all += stored
       waste += gain
       if gain > 0 || tally.isOverdue || segment.hasCopies { lastUseful = index }
-      if tally.needsErasing { lastToErase = index }
+      if tally.needsErasing || isLost(segment) { lastRequired = index }
       isOverdue = isOverdue || tally.isOverdue || segment.hasCopies
     }
     let shouldMerge = isOverdue || Self.isWorthMerging(waste, of: all, under: pressure)
-    let useful = availableSegments.filter { $0 <= max(shouldMerge ? lastUseful : -1, lastToErase) }
+    let useful = availableSegments.filter { $0 <= max(shouldMerge ? lastUseful : -1, lastRequired) }
     return useful.isEmpty ? segmentsToSort : useful
   }
 

@@ -156,6 +156,12 @@ package struct MergeLeader: Sendable {
     skippedUntil = skippedUntil.filter { $0.value > now }
 
     let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
+    if let start = observation.startAfterGap, state.lacksNeededEntries(startingAt: start) {
+      // A plan would move the start past the lost records, and so delete them on all members.
+      let other = members.voters.first { observation.reports[$0]?.firstSegment?.lowerBound ?? start < start }
+      if let other { return estimate + [.handOver(to: other)] }
+      guard answering.count == members.voters.count else { return estimate }
+    }
     // Records that a full disk made this node remove early are in no file: the next plan moves the start past them.
     let awaitsFiles = observation.startAfterGap.map { $0 <= state.topics.neededFrom } ?? false
     if !observation.lackingFiles.isEmpty || awaitsFiles || observation.lacksArchive,
@@ -214,8 +220,13 @@ package struct MergeLeader: Sendable {
       let changes: [MergeChange] = [.finish(point: point.index, rewrite.files), .stored(folder, rewrite.files)]
       return [.commit(changes.map { .mergeChange($0, timestamp: time) })]
     }
+    // A member that has lost the segments cannot merge them, and only the result brings their records back to it.
+    let able = observation.members.voters.count { voter in
+      let start = observation.reports[voter]?.firstSegment?.lowerBound
+      return point.job.entries.isEmpty || start.map(observation.committed.state.lacksNeededEntries) != true
+    }
     let verdict = point.verdict(
-      on: reports, quorum: observation.members.quorum, waitsForAll: waited < Self.slowMemberTimeout)
+      on: reports, quorum: min(observation.members.quorum, able), waitsForAll: waited < Self.slowMemberTimeout)
     guard let verdict else { return [] }
     guard verdict == .abandon else { return [.conclude(verdict)] }
     let stored = point.job.files.filter { observation.committed.state.manifest.stored[$0] != nil }
@@ -252,6 +263,8 @@ package struct MergeLeader: Sendable {
     (limits.tiering, limits.skippedFiles) = (
       observation.committed.state.tiering(by: settings.tiering), Set(skippedUntil.keys)
     )
+    let starts = observation.reports.values.compactMap { $0.firstSegment?.lowerBound }
+    limits.lostBefore = starts.filter(observation.committed.state.lacksNeededEntries).max() ?? LogIndex(0)
     if limits.tiering != nil { limits.archivedBefore = observation.archivedBefore }
     return limits
   }

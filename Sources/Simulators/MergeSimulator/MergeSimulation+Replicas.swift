@@ -67,7 +67,14 @@ extension MergeSimulation {
       try commit([.mergeChange(verdict, timestamp: now)])
       return true
     }
+    if hasLostSegments(leader) {
+      // A server hands over, or waits for a member that it can hand over to.
+      if let other = replicas.indices.first(where: { $0 != away && !hasLostSegments($0) }) { elect(other) }
+      return true
+    }
     var limits = limits
+    limits.lostBefore =
+      replicas.indices.filter(hasLostSegments).map { replicas[$0].log.start.nextIndex }.max() ?? LogIndex(0)
     if isHindered { limits.spaceBytes = oneOf(.max, .max, .max, 1000, 0) }
     if isHindered, below(2) == 0, let archiver { limits.wantedFrom = archiver.wantedFrom }
     try survey.update(replicas[leader].log, model.state, end: replicas[leader].log.flushedEnd, ages: Ages(at: now))
@@ -77,6 +84,10 @@ extension MergeSimulation {
     for entry in entries { try model.checkStarts(of: entry, by: limits.retention, now: now) }
     try commit(entries)
     return !entries.isEmpty
+  }
+
+  private func hasLostSegments(_ place: Int) -> Bool {
+    model.state.lacksNeededEntries(startingAt: replicas[place].log.start.nextIndex)
   }
 
   /// A server does not plan during a pause, so nothing may come up in it.
@@ -248,6 +259,8 @@ extension MergeSimulation {
           if replica.segmentDamage != nil { try repairSegments(of: replica) }
           try doChores(of: replica)
         }
+        // Only a merge makes such a replica sound again.
+        if replicas.indices.contains(where: hasLostSegments) { try lead(isHindered: false) }
         if replicas.count(where: isSound) == replicas.count, try !lead(isHindered: false) { break }
       }
     }
