@@ -101,6 +101,20 @@ import Testing
     #expect(try outlook(Self.brief, 50) == nil)
   }
 
+  @Test(
+    arguments: [(1, ""), (12, "merge 1..<21"), (41, "merge 1..<41"), (42, "endSegment; merge 1..<41")]
+      as [(UInt64, String)])
+  func `Segments that a member has lost are merged`(lostBefore: UInt64, expected: String) throws {
+    #expect(try plan([(Self.forever, 900)]) { $0.lostBefore = LogIndex(lostBefore) } == expected)
+  }
+
+  @Test(arguments: [(0, 30), (3, 20), (9, 0)] as [(UInt64, UInt64)])
+  func `Tombstones stay for a minimum lag that was raised after their mark`(lagDays: UInt64, end: UInt64) throws {
+    let survey = try survey([(Self.compacted { $0.minimumLagMilliseconds = lagDays * Self.day }, 900)])
+    let history = try #require(PartitionHistories(survey).first { $0.number == PartitionNumber(1) }).history
+    #expect(history.tombstoneEnd(by: CleanMark(offset: Offset(30), time: time(3)), now: time(4.5)) == Offset(end))
+  }
+
   @Test func `Segments are merged when that frees a quarter`() throws {
     #expect(try plan([(Self.forever, 700), (Self.brief, 200)]) == "starts t2:40, needed 1")
     #expect(try plan([(Self.forever, 600), (Self.brief, 200)]) == "starts t2:40, needed 1; merge 1..<41")

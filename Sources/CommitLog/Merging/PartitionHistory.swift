@@ -163,7 +163,9 @@ struct PartitionHistory {
 
   func tombstoneEnd(by mark: CleanMark?, now: Timestamp) -> Offset {
     guard let mark, mark.time <= tombstoneDeadline(now: now) else { return Offset(0) }
-    return mark.offset
+    // The minimum lag may have been raised since the mark was set.
+    return cleanableUntil(now: now) == nil
+      ? mark.offset : min(mark.offset, cleanableEnd(stableEnd: Offset(.max), now: now))
   }
 
   /// A mark for tombstones that have done their work, once those of the present mark are gone.
