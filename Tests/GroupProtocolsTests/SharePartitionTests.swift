@@ -375,6 +375,24 @@ struct SharePartitionTests {
     }
   }
 
+  @Test(arguments: [(10, 0), (8, 2)] as [(Int64, Int64)])
+  func aStepDuringTheWriteOfAWaitShortensIt(stepHours: Int64, restHours: Int64) {
+    let leader = Leader()
+    leader.layout.runs = [offsets(0..<1)]
+    leader.layout.times = [(Offset(0), .at(Timestamp(milliseconds: 10 * hour)))]
+    leader.wait(0)
+    var demand = SharePartition.Demand(worker: WorkerID(rawValue: 1), maximumRecords: 1, completesBatch: false)
+    var intake = SharePartition.Intake(end: Offset(1), records: .max)
+    intake.time = leader.time
+    let (_, transitions) = leader.core.acquire(&demand, from: leader.layout, intake)
+    leader.clockError = stepHours * hour - 1
+    leader.wait(0)
+    leader.write(transitions)
+    #expect(leader.receive() == "")
+    leader.wait(restHours * hour + 1000)
+    #expect(leader.receive() == "0..<1#1")
+  }
+
   @Test(arguments: [0, -720 * hour], [false, true])
   func anElectionRestartsNoWaitThoughTheClockWasSetBackOrIsKnownLate(skew: Int64, knowsTime: Bool) {
     let leader = Leader([.lockDuration: "\(2 * hour)"])

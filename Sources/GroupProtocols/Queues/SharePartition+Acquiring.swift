@@ -169,6 +169,7 @@ extension SharePartition {
       let fromEntry = max(time.milliseconds - clock.appendTime.milliseconds + 1, Self.disputedTimeMilliseconds)
       state.backoffMilliseconds = UInt32(
         min(time.milliseconds - now.milliseconds + 1, fromEntry, GroupSetting.longestBackoffMilliseconds))
+      state.backoffStart = clock.appendTime
     case .malformed: state.retirement = .rejected
     }
     return transition(range.offsets, to: .unfinished(state), from: .waiting(range.state))

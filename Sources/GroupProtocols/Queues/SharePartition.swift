@@ -145,10 +145,13 @@ package struct SharePartition: Sendable {
         for range in order.finish(offsets) { restore(range) }
       case (_, .unfinished(var state)):
         stopWaiting(forKeysOf: offsets)
-        let backoff = TimeAmount.milliseconds(Int64(state.backoffMilliseconds))
-        state.backoffStart = clock.appendTime.advanced(by: Duration(now - clock.now))
         // A wait that follows no delivery is for the record's own time, which only the wall clock can tell.
         let isRetry = if case .lock = transition.origin { true } else { false }
+        let start = clock.appendTime.advanced(by: Duration(now - clock.now))
+        // If the clock has jumped ahead during the write, the wait is too long. The next offer reads the time again.
+        let isOutdated = !isRetry && state.backoffStart.believable < start
+        let backoff = isOutdated ? .zero : TimeAmount.milliseconds(Int64(state.backoffMilliseconds))
+        state.backoffStart = start
         enqueue(UnfinishedRange(offsets, state), until: backoff > .zero ? now + backoff : nil, isTimedHere: isRetry)
       }
     }
