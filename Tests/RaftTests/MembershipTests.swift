@@ -125,4 +125,17 @@ struct MembershipTests {
     #expect(cluster.now.instant == instant)
     #expect(cluster.violations == [])
   }
+
+  /// Voters without space ignore the offer to take over, and campaign within two and a half election timeouts.
+  @Test("a leader that was demoted lets voters with full disks campaign before it")
+  func leaverGoesLast() {
+    var cluster = TestCluster(voters: ["a", "b", "c"])
+    cluster.elect("a")
+    cluster.isCut = { if case .timeoutNow = $0.message { true } else { false } }
+    cluster.change(.demote(NodeID("a")), at: "a")
+    cluster.deliver()
+    let timeout = cluster["a"].settings.electionTimeout
+    #expect(cluster.role(of: "a") == .follower)
+    #expect(cluster["a"].electionDeadline > cluster.now.instant + timeout + timeout + timeout)
+  }
 }

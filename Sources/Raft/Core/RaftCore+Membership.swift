@@ -139,6 +139,8 @@ extension RaftCore {
     let successor = leadership.followers.filter { newest.configuration.isVoter($0.peer) }
       .max { ($0.match, $1.peer.id) < ($1.match, $0.peer.id) }
     if let successor { send(.timeoutNow(TimeoutNow(term: term)), to: successor.peer) }
+    // A successor without space ignores that, and waits longer than others. This node must not be elected before it again.
+    wasNotFollowed = true
     becomeFollower(term: term, leader: nil)
   }
 

@@ -45,7 +45,7 @@ package struct RaftCore: Sendable {
   package private(set) var allowsFeeds = false
   /// The learners that this follower feeds.
   var feeds: [LearnerFeed] = []
-  /// It led, a quorum took nothing of its log, and nothing was committed since.
+  /// It led in vain, and nothing was committed since: a quorum took nothing of its log, or it is no voter and had to leave.
   var wasNotFollowed = false
   /// The snapshot that is to replace the log once there is disk space.
   var refusedReset: Snapshot?
