@@ -29,6 +29,8 @@ final class KafkaSession {
   var hasPaused = false
   /// When its last Fetch began.
   var lastFetch = NIODeadline.distantPast
+  /// When one of its requests last gave up waiting for the leader's entries.
+  var lastCatchUpFailure = NIODeadline.distantPast
   /// The leader's answer to its last Fetch, until the next one begins.
   var lastAnswer: FetchPulse.Answer?
   /// Its client in a ``RollCall``.

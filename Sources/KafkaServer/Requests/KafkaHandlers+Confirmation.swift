@@ -17,6 +17,7 @@ extension KafkaHandlers {
     broker.catalog.confirmEnd { unconfirmed in
       call.session.confirmation.answer(question, isConfirmed: unconfirmed == nil)
       if unconfirmed == nil { call.review = nil }
+      if case .unconfirmed(.behind)? = unconfirmed { call.session.lastCatchUpFailure = self.environment.now }
       next(unconfirmed)
     }
   }

@@ -11,6 +11,8 @@ import ReplicatedState
 extension KafkaHandlers {
   /// A consumer that has not asked a follower for this long may have read from the leader meanwhile.
   private static let followerAbsence = TimeAmount.seconds(5)
+  /// A Fetch that begins this soon after another request has waited in vain was queued behind it, and has waited too.
+  private static let queueingTime = TimeAmount.milliseconds(100)
   /// A client's name is cut here, because a client ID may have 32 KiB.
   private static let longestClientBytes = 400
 
@@ -20,9 +22,9 @@ extension KafkaHandlers {
   /// consumer came, unless that has chosen followers itself.
   func awaitAcknowledged(_ request: FetchRequest, _ call: KafkaCall, _ next: @escaping () -> Void) {
     let last = exchange(&call.session.lastFetch, with: call.began)
-    guard broker.termAsLeader == nil, isPlacedByLoad(request, call), last + Self.followerAbsence < call.began else {
-      return broker.catalog.awaitOwnWrites(next)
-    }
+    guard broker.termAsLeader == nil, isPlacedByLoad(request, call), last + Self.followerAbsence < call.began,
+      call.session.lastCatchUpFailure + Self.queueingTime < call.began
+    else { return broker.catalog.awaitOwnWrites(next) }
     broker.catalog.confirmEnd { _ in next() }
   }
 
