@@ -251,6 +251,9 @@ package struct ArchiveIndex: Sendable {
       }
     }
     guard !periods.isEmpty else { throw ArchiveError("the archive of cluster \(cluster) has no complete backup yet") }
+    if let time, periods.contains(where: { $0.contains(time) }), let note = TimeCut(at: time, in: pieces)?.note {
+      throw ArchiveError("the archive of cluster \(cluster) has no backup of that moment: \(note). Choose another time")
+    }
     let problem = time.map { "does not cover \($0.rfc3339)" } ?? "has a gap before its newest entries"
     throw ArchiveError(
       "the archive of cluster \(cluster) \(problem); choose a time "

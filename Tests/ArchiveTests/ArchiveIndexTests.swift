@@ -59,6 +59,13 @@ import Testing
     #expect(throws: ArchiveError.self) { try ahead.backup(at: time(130)) }
   }
 
+  @Test func `A refusal after a clock was set back does not advise the refused time`() throws {
+    let index = index(bases: [(1..<9, 10)], pieces: [(1..<5, 9000), (4..<7, 5), (6..<8, 11), (7..<9, 9001)])
+    try #require(index.periods.contains { $0.contains(time(10)) })
+    let error = #expect(throws: ArchiveError.self) { try index.backup(at: time(10)) }
+    #expect(error?.description.contains("has no backup of that moment: a leader's clock was set back") == true)
+  }
+
   @Test func `A gap is never passed over in silence`() throws {
     let index = index(bases: [(1..<3, 5)], pieces: [(1..<5, 10), (7..<9, 30)])
     #expect(index.gap(from: LogIndex(1)) == LogIndex(5)..<LogIndex(7))
