@@ -14,6 +14,8 @@ extension RetentionRun {
   struct Reading {
     var leaderChanges: Int
     var manifestRevision: LogIndex
+    /// The log serves the files of a merge some time after its manifest has changed.
+    var files: [MergedFile]
     var records: [Int: RecordContent] = [:]
     var end = 0
   }
@@ -115,9 +117,10 @@ extension RetentionRun {
   private func read(_ number: PartitionNumber, at server: Server) throws -> Reading {
     let partition = server.broker.catalog.partition(number, .readUncommitted)
     var reading = Reading(
-      leaderChanges: model.time.now.leaderChanges, manifestRevision: server.log.derivedState.manifest.revision)
+      leaderChanges: model.time.now.leaderChanges, manifestRevision: server.log.derivedState.manifest.revision,
+      files: Array(server.log.merged.files))
     if let known = readings[number], known.leaderChanges == reading.leaderChanges,
-      known.manifestRevision == reading.manifestRevision
+      known.manifestRevision == reading.manifestRevision, known.files == reading.files
     {
       reading = known
     }

@@ -69,6 +69,13 @@ extension RetentionModel {
     }
   }
 
+  /// Whether a topic has had dead letters, and a dead-letter topic is deleted but may come back. Its letters cannot be read
+  /// meanwhile, so the server cannot tell which jobs they need.
+  func mayAwaitDeletedLetters(_ topic: Int) -> Bool {
+    topics(.deleted).contains { contents.topics[$0].rules.written["errors.deadletterqueue.group.enable"] == "true" }
+      && contents.topics.contains { $0.partitions.joined().contains { $0.job?.topic == topic } }
+  }
+
   /// Notes a redrive. The copies that it has appended are found at the next look.
   ///
   /// - Parameter isComplete: whether it has ended without an error.

@@ -191,6 +191,7 @@ extension RetentionModel {
   func isSurelyFinished(_ place: RecordPlace) -> Bool {
     let queues = contents.queues.values.filter { $0.topics[place.topic] != nil }
     return !queues.isEmpty && !contents.topics[place.topic].wasRedriven && groups(yetToRead: place).isEmpty
+      && !mayAwaitDeletedLetters(place.topic)
       && queues.allSatisfy { queue in
         queue.topics[place.topic] == true && !queue.hasSkipped
           && queue.jobs.allSatisfy { other, job in
