@@ -75,14 +75,22 @@ struct NodeCampaign: Sendable {
   /// The workers' output for these seeds, with a failure for each seed that ends its process.
   private func output(of seeds: Range<UInt64>) async throws -> String {
     let arguments = [command, "--worker", "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
-    let (status, output, errors) = try await TestSupport.run(
+    let worker = try ChildProcess(
       "/proc/self/exe", arguments + runArguments + (keepGoing ? ["--keep-going"] : []),
-      environment: ["SWIFT_BACKTRACE": "enable=no"], within: Self.workerTimeLimit)
-    guard status != 0 else { return output }
+      environment: ["SWIFT_BACKTRACE": "enable=no"])
+    let reason: String
+    do {
+      let status = try await worker.ended(within: Self.workerTimeLimit)
+      guard status != 0 else { return worker.output }
+      reason = worker.errors.split(separator: "\n").first.map(String.init) ?? "the process ended with status \(status)"
+    } catch is NeverHappened {
+      worker.send(SIGKILL)
+      reason = "the seed has not ended within \(Self.workerTimeLimit)"
+    }
+    let output = worker.output
     var tally = NodeTally()
     tally.add(output)
     let seed = tally.current ?? seeds.lowerBound
-    let reason = errors.split(separator: "\n").first.map(String.init) ?? "the process ended with status \(status)"
     let rest = keepGoing && seed + 1 < seeds.upperBound ? try await self.output(of: seed + 1..<seeds.upperBound) : ""
     return "\(output)\nbegin \(seed)\nfailed seed \(seed): \(reason)\n\(rest)"
   }
