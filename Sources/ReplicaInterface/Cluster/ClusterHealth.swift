@@ -11,6 +11,8 @@ package final class ClusterHealth: Sendable {
     case behind(missing: UInt64, why: String?)
     /// It does not know that its log is recent enough to serve reads.
     case unconfirmed
+    /// The leader lacks entries that are committed here.
+    case diverged(String)
     case lacksFiles(String)
     case diskStalled
     case ready

@@ -203,7 +203,7 @@ extension Replica: ClusterControl {
   private var standing: ClusterHealth.Standing {
     guard state.cluster.members?[peer] != nil else { return clusterID == nil ? .inNoCluster : .notMember }
     guard state.cluster.role.leader != nil else { return .noLeader }
-    if state.core.hasDiverged { return .unconfirmed }
+    if state.core.hasDiverged { return .diverged("\(Self.divergence): \(Self.divergenceRemedy)") }
     if state.disk.isStalled, !state.isLeader { return .diskStalled }
     // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
     if let lack = state.files.damage ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
