@@ -166,9 +166,10 @@ import Testing
 
   /// The first entry of each member, or nil if it does not answer. The entries from 3 on are needed.
   @Test(
-    "a leader that has lost its oldest segments plans only if no voter can have them",
+    "a leader that has lost its oldest segments hands over to the voter that has most",
     arguments: [
-      ([5, 3, 3], ["hand over to b"]), ([5, 5, 4], ["hand over to c"]), ([5, 5, nil], []), ([5, 5, 6], ["plan"]),
+      ([5, 3, 3], ["hand over to b"]), ([5, 5, 4], ["hand over to c"]), ([5, 4, 3], ["hand over to c"]),
+      ([5, 5, nil], ["plan"]),
     ] as [([UInt64?], [String])])
   mutating func lostSegments(starts: [UInt64?], expected: [String]) throws {
     var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
@@ -179,6 +180,31 @@ import Testing
     }
     let actions = decide(observation)
     #expect(actions == expected)
+  }
+
+  @Test("a leader that has lost segments passes over a voter that cannot lead")
+  mutating func lostSegmentsBesideFullDisk() throws {
+    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
+    observation.startAfterGap = LogIndex(5)
+    for peer in Self.peers.dropFirst() { observation.reports[peer]?.firstSegment = LogIndex(3)..<LogIndex(9) }
+    observation.refusing = [Self.peers[1]]
+    let beside = decide(observation)
+    observation.reports[Self.peers[2]]?.freeBytes = 1
+    let without = decide(observation)
+    #expect(beside == ["hand over to c"] && without.last == "plan")
+  }
+
+  @Test(
+    "lost segments are merged only if the merge can be finished",
+    arguments: [([3, 3, 3], 0), ([3, 5, 3], 5), ([3, 5, 6], 6), ([3, 5, nil], 0)] as [([UInt64?], UInt64)])
+  mutating func repair(starts: [UInt64?], lostBefore: UInt64) throws {
+    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
+    for (peer, start) in zip(Self.peers, starts) {
+      observation.reports[peer]?.firstSegment = LogIndex(start ?? 0)..<LogIndex(9)
+      if start == nil { observation.reports[peer] = nil }
+    }
+    let limits = try request(observation).limits
+    #expect(limits.lostBefore == LogIndex(lostBefore))
   }
 
   @Test(

@@ -20,6 +20,13 @@ extension Log {
   /// learn of the merges since.
   package var isContiguous: Bool { isContiguous(with: merged.catalog) }
 
+  /// Whether segments have gone that no merge has replaced. A log that begins with a snapshot only has yet to learn of
+  /// the merges. It may wait for a write.
+  package var hasLostOldestSegments: Bool {
+    guard let first = try? view().segments[0].header, first.previous != nil else { return false }
+    return derivedState.lacksNeededEntries(startingAt: first.base.nextIndex)
+  }
+
   private func isContiguous(with catalog: MergedCatalog) -> Bool {
     catalog.end.map { $0.rawValue == 0 || start.nextIndex <= $0 } ?? true
   }

@@ -484,6 +484,13 @@ package struct MergePlanner {
       for number in taken.lazy.flatMap(\.partitions) { job.compactions[number] = compactions[number] }
       return true
     }
+    // Lost segments are merged by themselves, because fewer members than a quorum may make the result.
+    var repair = job
+    add(availableSegments.filter { isLost(survey.segments[$0]) }, to: &repair) { take([.segment($0)], within: .max) }
+    if !repair.entries.isEmpty {
+      (job.entries, job.appendTimes) = (repair.entries, repair.appendTimes)
+      return job
+    }
     for indices in filesToMerge(smallBelow: job.fileBytes / UInt64(Self.smallFiles), under: pressure)
     where take(indices.map { .file($0) }, within: budget) {
       job.files += indices.map { survey.files[$0].file }
@@ -550,7 +557,7 @@ package struct MergePlanner {
   /// Segments leave from the front only. So they are judged together, and stay as they are unless enough is to be gained.
   private func segmentsToMerge(under pressure: DiskSpace.Pressure) -> [Int] {
     var (all, waste): (UInt64, UInt64) = (0, 0)
-    var (lastUseful, lastRequired, isOverdue) = (-1, -1, false)
+    var (lastUseful, lastToErase, isOverdue) = (-1, -1, false)
     for index in availableSegments {
       let (segment, tally) = (survey.segments[index], tallies[.segment(index)] ?? Tally())
       let records = segment.recordBytes
@@ -560,11 +567,11 @@ package struct MergePlanner {
       all += stored
       waste += gain
       if gain > 0 || tally.isOverdue || segment.hasCopies { lastUseful = index }
-      if tally.needsErasing || isLost(segment) { lastRequired = index }
+      if tally.needsErasing { lastToErase = index }
       isOverdue = isOverdue || tally.isOverdue || segment.hasCopies
     }
     let shouldMerge = isOverdue || Self.isWorthMerging(waste, of: all, under: pressure)
-    let useful = availableSegments.filter { $0 <= max(shouldMerge ? lastUseful : -1, lastRequired) }
+    let useful = availableSegments.filter { $0 <= max(shouldMerge ? lastUseful : -1, lastToErase) }
     return useful.isEmpty ? segmentsToSort : useful
   }
 

@@ -69,6 +69,10 @@ struct LogVerifyCommand: AsyncParsableCommand {
         try output.write(line: "  \(finding.kind.label): \(finding)")
         worst = .damage
       }
+      if worst != .damage, let finding = state.flatMap(inspector.lostOldestSegments) {
+        try output.write(line: "  \(finding.kind.label): \(finding)")
+        worst = .damage
+      }
       let manifest = state?.manifest
       let evicted = Set((manifest?.stored ?? FileMap()).keys.filter { !SmallFile.exists("\(directory)/\($0.name)") })
       if !evicted.isEmpty {

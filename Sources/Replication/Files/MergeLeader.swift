@@ -110,6 +110,8 @@ package struct MergeLeader: Sendable {
   private var survey = LogSurvey()
   private var lastTrigger: Trigger?
   /// The last plan, if it found nothing to do, and the log that it saw. The plan says how long it stays valid.
+  /// Whether the last plan was made for a member that has lost segments.
+  private var plansRepair = false
   private var idle: (end: LogEnd, lacking: [MergedFile], plan: MergePlanner.Plan)?
   /// nil until this node leads and knows the members' notes.
   private var erasure: Erasure?
@@ -156,11 +158,8 @@ package struct MergeLeader: Sendable {
     skippedUntil = skippedUntil.filter { $0.value > now }
 
     let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
-    if let start = observation.startAfterGap, state.lacksNeededEntries(startingAt: start) {
-      // A plan would move the start past the lost records, and so delete them on all members.
-      let other = members.voters.first { observation.reports[$0]?.firstSegment?.lowerBound ?? start < start }
-      if let other { return estimate + [.handOver(to: other)] }
-      guard answering.count == members.voters.count else { return estimate }
+    if let other = observation.successorAfterLoss(segmentBytes: settings.segmentBytes) {
+      return estimate + [.handOver(to: other)]
     }
     // Records that a full disk made this node remove early are in no file: the next plan moves the start past them.
     let awaitsFiles = observation.startAfterGap.map { $0 <= state.topics.neededFrom } ?? false
@@ -198,6 +197,7 @@ package struct MergeLeader: Sendable {
     _ plan: MergePlanner.Plan, _ survey: LogSurvey, for request: PlanRequest, at now: NIODeadline
   ) -> [Action] {
     self.survey = survey
+    plansRepair = request.limits.lostBefore.rawValue > 0
     idle = plan.pause.map { _ in (request.observation.committed.end, request.observation.lackingFiles, plan) }
     return [.commit(plan.entries, deleting: plan.deletions)] + endRound(with: plan, for: request, at: now)
   }
@@ -220,13 +220,10 @@ package struct MergeLeader: Sendable {
       let changes: [MergeChange] = [.finish(point: point.index, rewrite.files), .stored(folder, rewrite.files)]
       return [.commit(changes.map { .mergeChange($0, timestamp: time) })]
     }
-    // A member that has lost the segments cannot merge them, and only the result brings their records back to it.
-    let able = observation.members.voters.count { voter in
-      let start = observation.reports[voter]?.firstSegment?.lowerBound
-      return point.job.entries.isEmpty || start.map(observation.committed.state.lacksNeededEntries) != true
-    }
+    let isRepair = plansRepair && point.job.files.isEmpty
     let verdict = point.verdict(
-      on: reports, quorum: min(observation.members.quorum, able), waitsForAll: waited < Self.slowMemberTimeout)
+      on: reports, quorum: isRepair ? observation.repairQuorum : observation.members.quorum,
+      waitsForAll: waited < Self.slowMemberTimeout)
     guard let verdict else { return [] }
     guard verdict == .abandon else { return [.conclude(verdict)] }
     let stored = point.job.files.filter { observation.committed.state.manifest.stored[$0] != nil }
@@ -263,8 +260,7 @@ package struct MergeLeader: Sendable {
     (limits.tiering, limits.skippedFiles) = (
       observation.committed.state.tiering(by: settings.tiering), Set(skippedUntil.keys)
     )
-    let starts = observation.reports.values.compactMap { $0.firstSegment?.lowerBound }
-    limits.lostBefore = starts.filter(observation.committed.state.lacksNeededEntries).max() ?? LogIndex(0)
+    limits.lostBefore = observation.repairableBefore
     if limits.tiering != nil { limits.archivedBefore = observation.archivedBefore }
     return limits
   }

@@ -37,6 +37,10 @@ struct MergeWorker {
   private let freeBytes = Gauge(label: "proglog_disk_free_bytes")
   private let requiredBytes = Gauge(label: "proglog_disk_required_bytes")
 
+  private static let lostSegments =
+    "its oldest segments are missing. Their records come back if another member has them and there is no hold; "
+    + "otherwise stop it and put the files back, or restore a backup"
+
   init(files: NodeFiles) { (self.files, lastMerge, rate) = (files, files.now, MergeRate(fixed: files.settings.rate)) }
 
   mutating func applyManifest() async throws {
@@ -46,7 +50,7 @@ struct MergeWorker {
       switch try await keep(view.committed.state, leads: view.leads) {
       case .removeEntries(let end):
         failingSince = nil
-        report(lacking: 0)
+        report(lacking: 0, hasLostSegments: try await hasLostSegments())
         await copyHead(forStartBefore: end, view)
         try await removeEntries(before: end)
         try await uploadRewrite(of: view.committed.state.manifest)
@@ -159,8 +163,14 @@ struct MergeWorker {
     try await files.runBlocking { [files] in try files.reserve.resize(to: wanted) }
   }
 
-  private func report(lacking: Int) {
+  private func hasLostSegments() async throws -> Bool {
+    guard !files.log.isContiguous else { return false }
+    return try await files.runBlocking { [log = files.log] in log.hasLostOldestSegments }
+  }
+
+  private func report(lacking: Int, hasLostSegments: Bool = false) {
     lackingCount.record(lacking)
+    guard !hasLostSegments else { return files.replica.updateFiles { $0.lack = Self.lostSegments } }
     let lack =
       files.lacksArchive
       ? "it has no --archive-url, and cannot read the records that are only in object storage"
