@@ -1,22 +1,27 @@
 import CommitLog
 import LogFormat
+import Raft
 import ReplicaInterface
 import ReplicatedState
 import SimulatorCore
 import Testing
 
 @testable import NodeSimulation
+@testable import Replication
 
 /// Somebody stops the cluster, and deletes the oldest segments of some members.
 struct LostSegmentTests {
   /// Returns the partition whose records were in them.
-  private func loseSegments(of victims: [Int], in lab: RetentionLab) throws -> PartitionNumber {
+  private func loseSegments(
+    of victims: [Int], in lab: RetentionLab, before: () throws -> Void = {}
+  ) throws -> PartitionNumber {
     let forever = TopicSettings(retentionMilliseconds: .max, retentionBytes: TopicSettings.unlimited)
     let partition = try lab.createTopic(settings: forever).partition
     try lab.letRetentionRun()
     try lab.write(to: partition)
     try lab.letRetentionRun()
     try #require(lab.state?.manifest.files.isEmpty == true)
+    try before()
     for node in lab.cluster.nodes { lab.cluster.end(node, .kill) }
     for node in victims.map({ lab.cluster.nodes[$0] }) {
       let stores = try node.disk.names(inDirectory: Node.directory).filter { $0.hasSuffix(".store") }.sorted()
@@ -33,7 +38,21 @@ struct LostSegmentTests {
       let node = lab.cluster.nodes[0]
       try lab.run { lab.status(of: node)?.problem?.contains("oldest segments are missing") == true }
       let inspector = try LogInspector(directory: Node.directory, fileSystem: node.disk)
-      #expect(inspector.lostOldestSegments(by: try #require(lab.state))?.kind == .damage)
+      let log = try #require(node.server?.log)
+      let state = CommittedState(log.derivedState, end: log.flushedEnd)
+      #expect(try inspector.lostOldestSegments(of: state) { _, _, _ in Term(1) }?.kind == .damage)
+      #expect(try inspector.lostOldestSegments(of: state) { _, _, _ in nil }?.kind == .note)
+    }
+  }
+
+  @Test func `The last voter that has the segments counts as the only copy`() throws {
+    try RetentionLab(.newest).use { lab in
+      _ = try loseSegments(of: [1, 2], in: lab) { try lab.changeHold(to: .requested) }
+      try lab.run { lab.cluster.leader === lab.cluster.nodes[0] }
+      try lab.letRetentionRun()
+      let server = try #require(lab.cluster.nodes[0].server)
+      let refusal = server.process.loop.enter { server.replica.refusalForFiles(of: .remove(server.replica.peer.id)) }
+      #expect(refusal == .lacksFiles(NodeID(lab.cluster.nodes[1].name)))
     }
   }
 

@@ -95,18 +95,6 @@ package struct LogInspector: Sendable {
     }
   }
 
-  /// Returns a finding if the oldest segments are gone, although the log needs them by its last state.
-  package func lostOldestSegments(by state: DerivedState) -> LogFinding? {
-    guard let first = bases.first, state.lacksNeededEntries(startingAt: first),
-      let store = try? Store.open(in: directory, base: first, incarnation: metadata.incarnation, .reading),
-      let previous = store.header.previous
-    else { return nil }
-    return LogFinding(
-      kind: .damage, file: directory.path(of: Store.name(previous.base)), position: FilePosition(0),
-      what: "it is missing, with all entries from \(state.topics.neededFrom) up to \(first). Another member can supply "
-        + "their records; without one, put the files back or restore a backup")
-  }
-
   /// Entries that were synced and are gone leave no invalid bytes behind.
   private func checkEnd(of last: inout SegmentReport) {
     guard !last.isDamaged, let lastFlushed, let end = last.end, end.lastEntry < lastFlushed else { return }

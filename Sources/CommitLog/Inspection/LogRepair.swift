@@ -44,6 +44,8 @@ package struct LogRepair {
     package fileprivate(set) var damagedFiles: [LogFinding] = []
     /// An earlier repair was interrupted after its cut, and only one that may discard finishes it.
     package fileprivate(set) var unfinished: LogFinding?
+    /// The oldest segments are missing, and no other member can have them.
+    package fileprivate(set) var lostSegments: LogFinding?
     /// The log ends here now: records from its offset on are gone.
     package fileprivate(set) var cutTo: LogEnd?
     /// Where the bytes are that were cut off.
@@ -95,6 +97,9 @@ package struct LogRepair {
     let log = CommittedState(state, end: end)
     let damaged = damagedFiles(of: state.manifest)
     outcome.damagedFiles = damaged.keys.sorted().compactMap { damaged[$0] }
+    if let lost = try inspector.lostOldestSegments(of: log, term: term), lost.kind == .damage {
+      outcome.lostSegments = lost
+    }
     guard discardingDamage else {
       outcome.unfinished = try inspector.unfinishedRepair(of: log, term: term)
       return outcome

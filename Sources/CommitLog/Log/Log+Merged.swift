@@ -20,11 +20,15 @@ extension Log {
   /// learn of the merges since.
   package var isContiguous: Bool { isContiguous(with: merged.catalog) }
 
-  /// Whether segments have gone that no merge has replaced. A log that begins with a snapshot only has yet to learn of
-  /// the merges. It may wait for a write.
-  package var hasLostOldestSegments: Bool {
-    guard let first = try? view().segments[0].header, first.previous != nil else { return false }
-    return derivedState.lacksNeededEntries(startingAt: first.base.nextIndex)
+  /// Whether segments have gone that no merge has replaced. It may wait for the disk.
+  ///
+  /// - Parameter isComplete: The log has all committed entries, as a leader's has. Otherwise one that begins with a
+  ///   snapshot may only have yet to learn of the merges.
+  package func hasLostOldestSegments(isComplete: Bool) -> Bool {
+    guard let first = try? view().segments[0].open()?.store, isComplete || first.header.previous != nil else {
+      return false
+    }
+    return first.followsLostSegments(by: derivedState)
   }
 
   private func isContiguous(with catalog: MergedCatalog) -> Bool {

@@ -74,6 +74,9 @@ struct LogRepairCommand: ParsableCommand {
             """)
       } else if let aside = outcome.keptAside {
         try output.write(line: "the sound records were copied; the old merged files are in \(aside)")
+      } else if let lost = outcome.lostSegments {
+        isGood = false
+        try output.write(line: "\(lost.kind.label): \(lost)")
       } else if outcome.repaired.isEmpty {
         try output.write(line: "nothing to repair")
       }

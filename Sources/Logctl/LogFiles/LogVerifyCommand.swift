@@ -69,9 +69,12 @@ struct LogVerifyCommand: AsyncParsableCommand {
         try output.write(line: "  \(finding.kind.label): \(finding)")
         worst = .damage
       }
-      if worst != .damage, let finding = state.flatMap(inspector.lostOldestSegments) {
+      if worst != .damage, let state, let last,
+        let finding = try inspector.lostOldestSegments(
+          of: CommittedState(state, end: last), term: LogRepairCommand.term)
+      {
         try output.write(line: "  \(finding.kind.label): \(finding)")
-        worst = .damage
+        if finding.kind == .damage { worst = .damage }
       }
       let manifest = state?.manifest
       let evicted = Set((manifest?.stored ?? FileMap()).keys.filter { !SmallFile.exists("\(directory)/\($0.name)") })

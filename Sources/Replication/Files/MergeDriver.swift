@@ -71,6 +71,11 @@ struct MergeDriver {
       for await (peer, report) in tasks where report?.incarnation == peer.incarnation.hexadecimal {
         reports[peer] = report
       }
+      for (peer, report) in reports {
+        guard let start = report.firstSegment?.lowerBound else { continue }
+        // Such a member must not count as a copy, or the last one that has the records could be removed.
+        if view.committed.state.lacksNeededEntries(startingAt: start) { reports[peer]?.files.hasDamagedSegments = true }
+      }
       return reports
     }
   }

@@ -16,9 +16,10 @@ extension MergeLeader.Observation {
   /// The number of voters that must agree on that merge. It is below a quorum only if fewer can have the segments.
   var repairQuorum: Int { max(1, min(members.quorum, members.voters.count { lateStart(of: $0) == nil })) }
 
-  /// Returns the voter that should take over if the leader is such a member, and so cannot plan.
+  /// Returns the voter that should take over if the leader is such a member. It cannot plan then, or, while `log` is the
+  /// only topic, its plan would delete those records on all members.
   func successorAfterLoss(segmentBytes: UInt64) -> Peer? {
-    guard let own = startAfterGap, committed.state.lacksNeededEntries(startingAt: own) else { return nil }
+    guard let own = startAfterGap, committed.state.topics.neededFrom < own else { return nil }
     let candidates = members.voters.compactMap { voter -> (peer: Peer, start: LogIndex)? in
       guard let report = reports[voter], let start = report.firstSegment?.lowerBound, start < own,
         !refusing.contains(voter)

@@ -110,9 +110,9 @@ package struct MergeLeader: Sendable {
   private var survey = LogSurvey()
   private var lastTrigger: Trigger?
   /// The last plan, if it found nothing to do, and the log that it saw. The plan says how long it stays valid.
+  private var idle: (end: LogEnd, lacking: [MergedFile], plan: MergePlanner.Plan)?
   /// Whether the last plan was made for a member that has lost segments.
   private var plansRepair = false
-  private var idle: (end: LogEnd, lacking: [MergedFile], plan: MergePlanner.Plan)?
   /// nil until this node leads and knows the members' notes.
   private var erasure: Erasure?
   /// Unless the ``Trigger`` changes before.

@@ -38,7 +38,7 @@ struct MergeWorker {
   private let requiredBytes = Gauge(label: "proglog_disk_required_bytes")
 
   private static let lostSegments =
-    "its oldest segments are missing. Their records come back if another member has them and there is no hold; "
+    "its oldest segments are missing. Their records come back if another voter has them and there is no hold; "
     + "otherwise stop it and put the files back, or restore a backup"
 
   init(files: NodeFiles) { (self.files, lastMerge, rate) = (files, files.now, MergeRate(fixed: files.settings.rate)) }
@@ -50,7 +50,7 @@ struct MergeWorker {
       switch try await keep(view.committed.state, leads: view.leads) {
       case .removeEntries(let end):
         failingSince = nil
-        report(lacking: 0, hasLostSegments: try await hasLostSegments())
+        report(lacking: 0, hasLostSegments: try await hasLostSegments(leads: view.leads))
         await copyHead(forStartBefore: end, view)
         try await removeEntries(before: end)
         try await uploadRewrite(of: view.committed.state.manifest)
@@ -163,9 +163,9 @@ struct MergeWorker {
     try await files.runBlocking { [files] in try files.reserve.resize(to: wanted) }
   }
 
-  private func hasLostSegments() async throws -> Bool {
+  private func hasLostSegments(leads: Bool) async throws -> Bool {
     guard !files.log.isContiguous else { return false }
-    return try await files.runBlocking { [log = files.log] in log.hasLostOldestSegments }
+    return try await files.runBlocking { [log = files.log] in log.hasLostOldestSegments(isComplete: leads) }
   }
 
   private func report(lacking: Int, hasLostSegments: Bool = false) {
