@@ -16,6 +16,7 @@ extension RetentionRun {
     var manifestRevision: LogIndex
     /// The log serves the files of a merge some time after its manifest has changed.
     var files: [MergedFile]
+    var lacksMerge: Bool
     var records: [Int: RecordContent] = [:]
     var end = 0
   }
@@ -74,7 +75,9 @@ extension RetentionRun {
       try model.adopt(reading.records, before: reading.end, in: topic, partition: partition)
     }
     model.review()
-    for (topic, partition, reading) in seen { try model.observe(reading.records, in: topic, partition: partition) }
+    for (topic, partition, reading) in seen {
+      try model.observe(reading.records, in: topic, partition: partition, lacksMerge: reading.lacksMerge)
+    }
     model.observedAt = model.time.now
     model.appendingQueue = nil
     try server.process.loop.enter { try auditTables(at: server) }
@@ -118,7 +121,8 @@ extension RetentionRun {
     let partition = server.broker.catalog.partition(number, .readUncommitted)
     var reading = Reading(
       leaderChanges: model.time.now.leaderChanges, manifestRevision: server.log.derivedState.manifest.revision,
-      files: Array(server.log.merged.files))
+      files: Array(server.log.merged.files),
+      lacksMerge: server.log.merged.files != server.log.derivedState.manifest.files)
     if let known = readings[number], known.leaderChanges == reading.leaderChanges,
       known.manifestRevision == reading.manifestRevision, known.files == reading.files
     {

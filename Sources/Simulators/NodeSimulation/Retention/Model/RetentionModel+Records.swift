@@ -2,6 +2,7 @@
 extension RetentionModel {
   /// A record takes no more than this on a disk beside its value, with its key, its headers and those of its batch.
   private static let overheadBytes = 500
+  private static let rulesOfCompaction = ["compaction", "the tombstone age"]
 
   mutating func createTopic(_ name: String, partitions: Int, settings: [String: String]) {
     contents.topics.append(
@@ -132,11 +133,18 @@ extension RetentionModel {
   // MARK: What consumers see
 
   /// Compares the records of a partition, by offset, with what it must have.
-  mutating func observe(_ seen: [Int: RecordContent], in topic: Int, partition: Int) throws(RetentionFinding) {
+  ///
+  /// - Parameter lacksMerge: The leader is new, and has yet to finish a compaction that the former one had finished.
+  mutating func observe(
+    _ seen: [Int: RecordContent], in topic: Int, partition: Int, lacksMerge: Bool = false
+  ) throws(RetentionFinding) {
     for (offset, record) in contents.topics[topic].partitions[partition].enumerated() {
       let place = RecordPlace(topic: topic, partition: partition, offset: offset)
       if let content = seen[offset] {
-        guard record.isPresent else { throw RetentionFinding("a deleted record stays deleted", describe(place)) }
+        let wasCompacted = record.grounds.map { Self.rulesOfCompaction.contains($0.rule) } == true
+        guard record.isPresent || lacksMerge && wasCompacted else {
+          throw RetentionFinding("a deleted record stays deleted", describe(place))
+        }
         guard content == record.content else { throw RetentionFinding("a record never changes", describe(place)) }
       } else if record.isPresent {
         let isJob = contents.topics[topic].rules.followsQueues
