@@ -21,7 +21,9 @@ package struct Erasure: Sendable {
     var requestedAt: Timestamp?
 
     func purgesTopic(deletedAt time: Timestamp, ages: Ages = .faceValue) -> Bool {
-      purgesTopics && ages.date(of: time) <= ages.date(of: requestedAt ?? time)
+      let request = requestedAt ?? time
+      // After the clocks were set back, the last moments before that all have one date.
+      return purgesTopics && (ages.date(of: time), time) <= (ages.date(of: request), request)
     }
 
     /// The time before which removed records are erased, by a sweep that began at `start`.
