@@ -2,7 +2,6 @@
 extension RetentionModel {
   /// A record takes no more than this on a disk beside its value, with its key, its headers and those of its batch.
   private static let overheadBytes = 500
-  private static let rulesOfCompaction = ["compaction", "the tombstone age"]
 
   mutating func createTopic(_ name: String, partitions: Int, settings: [String: String]) {
     contents.topics.append(
@@ -141,8 +140,9 @@ extension RetentionModel {
     for (offset, record) in contents.topics[topic].partitions[partition].enumerated() {
       let place = RecordPlace(topic: topic, partition: partition, offset: offset)
       if let content = seen[offset] {
-        let wasCompacted = record.grounds.map { Self.rulesOfCompaction.contains($0.rule) } == true
-        guard record.isPresent || lacksMerge && wasCompacted else {
+        let mayBeCompacted =
+          record.content.value == nil || records(after: place).contains { $0.content.key == record.content.key }
+        guard record.isPresent || lacksMerge && mayBeCompacted else {
           throw RetentionFinding("a deleted record stays deleted", describe(place))
         }
         guard content == record.content else { throw RetentionFinding("a record never changes", describe(place)) }
