@@ -83,11 +83,12 @@ package final class MergeSimulation {
     for _ in 0..<3 { try createTopic() }
     let steps = oneOf(40, 80, 160)
     for step in 0..<steps {
+      // No entry may have the time of an earlier upload, or a restore to that time could end before or after it.
+      now = now.advanced(by: .milliseconds(below(20) == 0 ? 30_000 : 1 + below(500)))
       if versions.isRaised, step == steps / 2 {
         note("raised versions")
         try commit([RecordBatch(clusterVersion: versions.supported)])
       }
-      now = now.advanced(by: .milliseconds(below(20) == 0 ? 30_000 : 1 + below(500)))
       switch below(20) {
       case 0..<7: try write()
       case 7: try changeTopics()
