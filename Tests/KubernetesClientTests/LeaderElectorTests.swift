@@ -1,4 +1,4 @@
-import Metrics
+import CoreMetrics
 import Testing
 
 @testable import KubernetesClient

@@ -1,7 +1,7 @@
 import Basics
+import CoreMetrics
 package import LogFormat
 import Logging
-import Metrics
 import NIOCore
 import RegistryCore
 import ReplicaInterface

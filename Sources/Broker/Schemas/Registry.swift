@@ -1,8 +1,8 @@
 import Authorization
 import Basics
 import ConfigFiles
+import CoreMetrics
 import LogFormat
-import Metrics
 import NIOCore
 import PlantedFaults
 package import RegistryCore

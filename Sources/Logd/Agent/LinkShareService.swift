@@ -1,4 +1,4 @@
-import Metrics
+import CoreMetrics
 import NIOCore
 import Replication
 import S3

@@ -1,7 +1,7 @@
 import CommitLog
+import CoreMetrics
 package import LogFormat
 import Logging
-import Metrics
 import NIOCore
 import PlantedFaults
 import ReplicaInterface
