@@ -129,6 +129,42 @@ import Testing
     }
   }
 
+  /// The partition's only batch is at the end of the first sealed segment with topics.
+  @Test(arguments: [true, false])
+  func `A search by time does not pass over batches that an index lacks`(isStoreDamaged: Bool) throws {
+    let directory = try TemporaryDirectory()
+    let configuration = Log.Configuration(maximumStoreBytes: 4096, preallocationBytes: 4096, tailCacheBytes: 0)
+    let (quiet, busy) = (PartitionNumber(2), PartitionNumber(1))
+    var log = try Log(directory: directory.path, configuration: configuration)
+    try beginTopics(in: log)
+    var ends: [PartitionNumber: UInt64] = [:]
+    try append(4, to: log, partitions: [busy], ends: &ends)
+    try append(1, to: log, partitions: [busy, quiet], ends: &ends)
+    let base = try #require(try log.view().segments.last?.base.nextIndex)
+    let position = try #require(
+      try log.view().segments.last?.open()?.partitions.batches(of: quiet, from: Offset(0), limit: 1).first?.position)
+    try append(100, to: log, partitions: [busy], ends: &ends)
+    try log.close()
+
+    let files = Directory(existing: directory.path, in: DiskFileSystem())
+    let index = Store.name(base, suffix: PartitionIndex.suffix)
+    if isStoreDamaged {
+      try files.remove(index)
+      try files.open(Store.name(base), .existing).write([ByteBuffer(repeating: 0xFF, count: 4)], at: position.rawValue)
+    } else {
+      // A crash can lose the pages of an index, which is never synced.
+      let (file, headerBytes) = (try files.open(index, .existing), 64)
+      try file.write([ByteBuffer(repeating: 0, count: Int(try file.size()) - headerBytes)], at: UInt64(headerBytes))
+    }
+    log = try Log(directory: directory.path, configuration: configuration)
+    if isStoreDamaged {
+      let error = #expect(throws: LogError.self) { try log.offset(of: quiet, at: time) }
+      #expect(error?.damagedFile != nil)
+    } else {
+      #expect(try log.offset(of: quiet, at: time) == Offset(0))
+    }
+  }
+
   @Test(arguments: [0, 16 << 20]) func `Partitions are read from memory, from segments and after a restart`(
     cacheBytes: Int
   ) throws {

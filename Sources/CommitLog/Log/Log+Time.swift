@@ -32,7 +32,7 @@ extension Log {
       guard index < view.flushed.nextIndex,
         let first = view.segments.lastIndex(where: { $0.base.nextIndex <= index })
       else { return nil }
-      let found = try offset(of: partition, from: index, in: view.segments[first...])
+      let found = try offset(of: partition, from: index, in: view, fromSegment: first)
       if case .found(let offset) = found, try self.view().truncations == view.truncations { return offset }
     }
   }
@@ -44,32 +44,50 @@ extension Log {
   }
 
   private func offset(
-    of partition: PartitionNumber, from index: LogIndex, in segments: ArraySlice<Segment>
+    of partition: PartitionNumber, from index: LogIndex, in view: View, fromSegment first: Int
   ) throws(LogError) -> PartitionSearch {
-    for segment in segments {
+    for (number, segment) in view.segments.enumerated().dropFirst(first) {
       guard let files = try segment.open() else { return .interrupted }
-      if segment !== segments.last { cache.used(segment) }
+      if segment !== view.segments.last { cache.used(segment) }
       // Only a segment that begins before the entry knows a place for it.
       var cursor =
         segment.base.nextIndex < index
         ? try files.cursor(before: .index(index), to: segment.readableEnd).cursor
         : files.store.scan(to: segment.readableEnd)
+      var usesIndex = true
       while true {
         let step = try cursor.next()
         if case .invalid(let what) = step { throw files.store.damaged(at: cursor.position, what) }
         guard case .batch(let entry, let position) = step else { break }
         guard entry.index >= index else { continue }
-        let start = try files.store.nextOffset(of: partition) ?? Offset(0)
-        let batches = files.partitions.batches(of: partition, from: start, limit: .max)
-        if let first = batches.first(where: { $0.position >= position && $0.position < segment.readableEnd }) {
-          return .found(first.offset)
+        if usesIndex {
+          let end = try end(of: partition, inSealedSegment: number, of: view)
+          let (found, isComplete) = try files.lookUp(partition, from: position, to: segment.readableEnd, end: end)
+          if isComplete {
+            if let found { return .found(found) }
+            if let damage = knownDamage(of: segment) { throw damage }
+            break
+          }
+          usesIndex = false
+          cursor.windowBytes = StoreCursor.scanWindow
         }
-        // An index that was made from a damaged store ends at the damage.
-        if let damage = knownDamage(of: segment) { throw damage }
-        break
+        if let part = entry.topicParts.first(where: { $0.partition == partition }) {
+          return .found(part.batch.baseOffset)
+        }
       }
     }
     return .found(nil)
+  }
+
+  /// nil: the segment is not sealed and flushed, or the partition did not exist at its end.
+  private func end(
+    of partition: PartitionNumber, inSealedSegment number: Int, of view: View
+  ) throws(LogError) -> Offset? {
+    guard let next = view.segments.dropFirst(number + 1).first, next.base.nextIndex <= view.flushed.nextIndex,
+      let files = try next.open()
+    else { return nil }
+    if next !== view.segments.last { cache.used(next) }
+    return try files.store.nextOffset(of: partition)
   }
 
   /// Where an entry is.

@@ -106,6 +106,24 @@ extension OpenSegment {
   /// Batches looked up at once: as many small ones as fill a large answer.
   private static let batchesAtOnce = 4096
 
+  /// Returns the offset of the partition's first batch from `position` on, as the index has it.
+  ///
+  /// An index can lack batches: one that was made from a damaged store ends at the damage. It is complete here if the
+  /// batch before ends at that offset, or else at `end`.
+  ///
+  /// - Parameter end: The partition's offset at the end of a sealed segment. Without it, the index is trusted.
+  func lookUp(
+    _ partition: PartitionNumber, from position: FilePosition, to limit: FilePosition, end: Offset?
+  ) throws(LogError) -> (offset: Offset?, isComplete: Bool) {
+    let start = try store.nextOffset(of: partition) ?? Offset(0)
+    let batches = partitions.batches(of: partition, from: start, limit: .max)
+    let found = batches.first { $0.position >= position && $0.position < limit }?.offset
+    guard let end else { return (found, true) }
+    guard let previous = batches.last(where: { $0.position < position }) else { return (found, start == found ?? end) }
+    let reached = try read(partition, from: previous.offset, maximumBytes: 0, to: limit).first?.nextOffset
+    return (found, reached == found ?? end)
+  }
+
   /// For a segment whose index of partitions is in memory, and therefore right: throws unless the store has the batch that it names.
   fileprivate func verifyBatch(
     of partition: PartitionNumber, at offset: Offset, to limit: FilePosition
