@@ -86,6 +86,10 @@ struct NodeSimulationTests {
     _ = try World.run(RunPlan(seed: 55_899_346_197_912))
   }
 
+  @Test func `An erasure ends after a hold from a leader whose clock is ahead`() throws {
+    _ = try World.run(RunPlan(seed: 144_276_735_077_386))
+  }
+
   @Test func `Clients at one address go on when a connection between members goes silent`() async throws {
     let situations: Set = [
       "a connection is tunnelled to the leader", "fault: silent connection of Raft",

@@ -81,6 +81,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
 
   private func observe() {
     if !isRestored { holds.observe() }
+    if isHealed, let (server, files) = network.leader { holds.endOverlongHold(with: files, at: server) }
     if settings.localBytes > 0 { TierChecker(cluster: cluster).observe(isHealed: isHealed) }
     if let store, !isHealed { TierChecker(cluster: cluster).checkCopies(ofSpoiled: store.spoiledKeys) }
     cluster.scheduler.schedule(in: Self.observationInterval, observe)

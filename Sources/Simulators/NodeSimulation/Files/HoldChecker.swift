@@ -8,7 +8,11 @@ import SimulatorCore
 
 /// Sets and ends holds on retention, and checks that one which a quorum has stored is known to every later leader.
 final class HoldChecker {
+  /// This is far above the lengths that are requested here, and below the time that a run has to finish.
+  private static let overlongSeconds: Int64 = 30
+
   private let cluster: Cluster
+  private var lastRequested: RetentionHold?
   /// With the newest hold that an administrator would have been told is stored.
   private var acknowledged = RetentionNote()
   private var acknowledgedIn = Term(0)
@@ -25,7 +29,21 @@ final class HoldChecker {
       guard status.knowsHold, status.raft.hasCommittedInTerm else { return }
       let until = control.retentionTime.milliseconds / 1000 + Int64(cluster.scheduler.dice.within(1...3))
       let hold = control.changeHold(to: status.retention.isHeld ? .resumed : .requested, until: until)
+      lastRequested = hold
       cluster.recorder.note("the hold changes: \(hold)")
+    }
+  }
+
+  /// A hold counts from the leader's clock. If that was far ahead, the administrator has to end the hold.
+  func endOverlongHold(with control: any RetentionControl, at leader: Server) {
+    leader.process.loop.enter {
+      let status = leader.replica.nodeStatus
+      guard let hold = lastRequested, status.retention.note.hold == hold, status.retention.isHeld, !hold.wasEnded,
+        status.knowsHold, status.raft.hasCommittedInTerm, let now = leader.replica.quorumTime?.timestamp,
+        hold.until - now.milliseconds / 1000 > Self.overlongSeconds
+      else { return }
+      lastRequested = control.changeHold(to: .resumed, until: hold.until)
+      cluster.recorder.note("the administrator ends a hold that a wrong clock has lengthened")
     }
   }
 
