@@ -1,5 +1,6 @@
 import CommitLog
 import LogFormat
+import NIOCore
 import Raft
 import ReplicaInterface
 import ReplicatedState
@@ -22,14 +23,26 @@ struct LostSegmentTests {
     try lab.letRetentionRun()
     try #require(lab.state?.manifest.files.isEmpty == true)
     try before()
+    try removeOldestSegments(of: victims, in: lab)
+    try #require(lab.cluster.nodes[victims[0]].server?.log.isContiguous == false)
+    return partition
+  }
+
+  private func writeLog(in lab: RetentionLab) throws {
+    try lab.letRetentionRun()
+    for _ in 0..<12 {
+      _ = try lab.ask { $0.produce(ByteBuffer(repeating: 1, count: 1500), trace: nil, completion: $1) }.get()
+    }
+    try lab.letRetentionRun()
+  }
+
+  private func removeOldestSegments(of victims: [Int], in lab: RetentionLab) throws {
     for node in lab.cluster.nodes { lab.cluster.end(node, .kill) }
     for node in victims.map({ lab.cluster.nodes[$0] }) {
       let stores = try node.disk.names(inDirectory: Node.directory).filter { $0.hasSuffix(".store") }.sorted()
       for name in stores.dropLast(2) { try node.disk.remove("\(Node.directory)/\(name)") }
     }
     for node in lab.cluster.nodes { lab.cluster.start(node) }
-    try #require(lab.cluster.nodes[victims[0]].server?.log.isContiguous == false)
-    return partition
   }
 
   @Test func `A sole voter reports the loss, and so does a check of its files`() throws {
@@ -51,8 +64,53 @@ struct LostSegmentTests {
       try lab.run { lab.cluster.leader === lab.cluster.nodes[0] }
       try lab.letRetentionRun()
       let server = try #require(lab.cluster.nodes[0].server)
-      let refusal = server.process.loop.enter { server.replica.refusalForFiles(of: .remove(server.replica.peer.id)) }
-      #expect(refusal == .lacksFiles(NodeID(lab.cluster.nodes[1].name)))
+      let replica = server.replica
+      let refusals = server.process.loop.enter {
+        let informed = replica.refusalForFiles(of: .remove(replica.peer.id))
+        // A new leader has no reports yet.
+        replica.state.files.reports = [:]
+        return [informed, replica.refusalForFiles(of: .remove(replica.peer.id))]
+      }
+      #expect(refusals.allSatisfy { $0 == .lacksFiles(NodeID(lab.cluster.nodes[1].name)) })
+    }
+  }
+
+  @Test func `Missing records of the topic log count as lost only while retention would keep them`() throws {
+    try RetentionLab(.newest, nodes: 1).use { lab in
+      try writeLog(in: lab)
+      try removeOldestSegments(of: [0], in: lab)
+      let log = try #require(lab.cluster.nodes[0].server?.log)
+      let later = Ages(at: log.derivedState.maximumAppendTime.advanced(by: .seconds(100)))
+      let bytes = try log.segments(ages: later).reduce(0) { $0 + $1.bytes }
+      func lacksRecords(from offset: Offset = Offset(0), _ policy: RetentionPolicy) throws -> Bool {
+        try log.lacksRecords(from: offset, keptBy: policy, ages: later)
+      }
+      #expect(try lacksRecords(RetentionPolicy()))
+      #expect(try lacksRecords(RetentionPolicy(maximumBytes: 10 * bytes, maximumAge: .seconds(1000))))
+      #expect(try !lacksRecords(RetentionPolicy(maximumAge: .seconds(50))))
+      #expect(try !lacksRecords(RetentionPolicy(maximumBytes: bytes)))
+      #expect(try !lacksRecords(from: log.start.nextOffset, RetentionPolicy()))
+    }
+  }
+
+  @Test(arguments: [false, true])
+  func `A leader keeps the topic log for a voter that is down, and names it`(createsTopic: Bool) throws {
+    try RetentionLab(.newest).use { lab in
+      try writeLog(in: lab)
+      try removeOldestSegments(of: [0, 1], in: lab)
+      let holder = lab.cluster.nodes[2]
+      lab.cluster.end(holder, .kill)
+      if createsTopic {
+        _ = try lab.leader()
+        _ = try lab.createTopic()
+      }
+      try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("\(holder.name) can lead") == true }
+      try lab.letRetentionRun()
+      #expect(lab.state?.retainedFrom == Offset(0))
+      lab.cluster.start(holder)
+      try lab.run { lab.cluster.leader === holder }
+      try lab.letRetentionRun()
+      #expect(lab.state?.retainedFrom == Offset(0))
     }
   }
 

@@ -48,6 +48,17 @@ import Testing
     return observation
   }
 
+  /// - Parameter starts: The first entry of each member, or nil if it does not answer. Those from 3 on are needed.
+  private func observe(starts: [UInt64?]) throws -> MergeLeader.Observation {
+    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
+    observation.startAfterGap = starts[0].flatMap { $0 > Self.point.rawValue ? LogIndex($0) : nil }
+    for (peer, start) in zip(Self.peers, starts) {
+      observation.reports[peer]?.firstSegment = LogIndex(start ?? 0)..<LogIndex(9)
+      if start == nil { observation.reports[peer] = nil }
+    }
+    return observation
+  }
+
   /// - Parameter outcomes: of the members; nil: it is still merging.
   private func observeMerge(_ outcomes: [FileReport.Outcome?]) throws -> MergeLeader.Observation {
     var observation = try observe(after: [Self.begin])
@@ -164,7 +175,6 @@ import Testing
     #expect(actions == [expected])
   }
 
-  /// The first entry of each member, or nil if it does not answer. The entries from 3 on are needed.
   @Test(
     "a leader that has lost its oldest segments hands over to the voter that has most",
     arguments: [
@@ -172,12 +182,7 @@ import Testing
       ([5, 5, nil], ["plan"]),
     ] as [([UInt64?], [String])])
   mutating func lostSegments(starts: [UInt64?], expected: [String]) throws {
-    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
-    observation.startAfterGap = LogIndex(5)
-    for (peer, start) in zip(Self.peers, starts) {
-      observation.reports[peer]?.firstSegment = LogIndex(start ?? 0)..<LogIndex(9)
-      if start == nil { observation.reports[peer] = nil }
-    }
+    let observation = try observe(starts: starts)
     let actions = decide(observation)
     #expect(actions == expected)
   }
@@ -194,15 +199,51 @@ import Testing
     #expect(beside == ["hand over to c"] && without.last == "plan")
   }
 
+  @Test("a leader that has lost segments passes over a voter that lags or has damage")
+  mutating func lostSegmentsBesideUnfitVoters() throws {
+    var observation = try observe(starts: [5, 3, 4])
+    observation.lagging = [Self.peers[1]]
+    let besideLagging = decide(observation)
+    observation.lagging = []
+    observation.reports[Self.peers[1]]?.files.hasDamagedSegments = true
+    let besideDamaged = decide(observation)
+    #expect(besideLagging == ["hand over to c"] && besideDamaged == ["hand over to c"])
+  }
+
+  @Test(
+    "with only the topic log, a leader that starts late gives way only to save records that have not expired",
+    arguments: [
+      (false, [5, 3, 3], ["plan"]), (true, [5, 3, 3], ["hand over to b"]), (true, [5, 5, nil], []),
+      (true, [5, 5, 5], ["plan"]),
+    ] as [(Bool, [UInt64?], [String])])
+  mutating func lateStartOfLog(lacksRetainedRecords: Bool, starts: [UInt64?], expected: [String]) throws {
+    var observation = try observe(starts: starts)
+    var state = DerivedState()
+    state.apply(
+      RecordBatch(clusterVersion: .topics).stamped(
+        index: LogIndex(1), term: Term(1), baseOffset: Offset(0), appendTime: Self.time))
+    observation.committed = CommittedState(state, end: observation.committed.end)
+    observation.lacksRetainedRecords = lacksRetainedRecords
+    let actions = decide(observation)
+    #expect(actions == expected)
+  }
+
+  @Test(
+    "a member that has lost segments is no copy while a voter may have them",
+    arguments: [
+      ([3, 5, 5], ["a"]), ([5, 5, nil], []), ([5, 5, 6], ["a", "b"]), ([5, 5, 5], ["a", "b", "c"]),
+    ] as [([UInt64?], [String])])
+  func copies(starts: [UInt64?], expected: [String]) throws {
+    let observation = try observe(starts: starts)
+    let copies = observation.fileReports.filter { $0.value.isCopy(of: observation.committed.state.manifest) }
+    #expect(copies.keys.map(\.id.name).sorted() == expected)
+  }
+
   @Test(
     "lost segments are merged only if the merge can be finished",
     arguments: [([3, 3, 3], 0), ([3, 5, 3], 5), ([3, 5, 6], 6), ([3, 5, nil], 0)] as [([UInt64?], UInt64)])
   mutating func repair(starts: [UInt64?], lostBefore: UInt64) throws {
-    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
-    for (peer, start) in zip(Self.peers, starts) {
-      observation.reports[peer]?.firstSegment = LogIndex(start ?? 0)..<LogIndex(9)
-      if start == nil { observation.reports[peer] = nil }
-    }
+    let observation = try observe(starts: starts)
     let limits = try request(observation).limits
     #expect(limits.lostBefore == LogIndex(lostBefore))
   }

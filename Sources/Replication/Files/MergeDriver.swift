@@ -13,6 +13,7 @@ struct MergeDriver {
 
   private let files: NodeFiles
   private var leader: MergeLeader
+  private var committedAtLastRound: (term: Term, index: LogIndex)?
   private let liveBytes = Gauge(label: "proglog_log_live_bytes")
 
   init(files: NodeFiles) {
@@ -37,11 +38,26 @@ struct MergeDriver {
     let reports = await ask(view)
     let free =
       members.voters.compactMap { reports[$0]?.freeBytes }.sorted(by: >).dropFirst(members.quorum - 1).first ?? 0
-    files.replica.updateFiles {
-      $0.reports = reports.mapValues(\.files)
+    var observation = observe(view, members, reports)
+    committedAtLastRound = (view.status.raft.role.term, view.status.raft.commitIndex)
+    files.replica.updateFiles { [fileReports = observation.fileReports] in
+      $0.reports = fileReports
       $0.fullest = members.voters.filter { reports[$0].map { $0.freeBytes <= free } ?? false }
     }
-    try await carryOut(leader.decide(observe(view, members, reports), at: files.now), view)
+    observation.lacksRetainedRecords = try await lacksRetainedRecords(observation)
+    files.replica.updateFiles { [awaited = observation.awaitedVoters] in $0.awaitedVoters = awaited }
+    try await carryOut(leader.decide(observation, at: files.now), view)
+  }
+
+  private func lacksRetainedRecords(_ observation: MergeLeader.Observation) async throws -> Bool {
+    let state = observation.committed.state
+    guard observation.startAfterGap.map({ $0 > state.topics.neededFrom }) == true,
+      let retention = observation.retention, let ages = retention.ages, let deletion = observation.deletion
+    else { return false }
+    let policy = retention.isHeld ? RetentionPolicy() : deletion.retention
+    return try await files.runBlocking { [log = files.log] in
+      try log.lacksRecords(from: max(state.retainedFrom, state.topics.logStart), keptBy: policy, ages: ages)
+    }
   }
 
   /// A merge that this node has left to the previous leader is its own to carry out now.
@@ -71,11 +87,6 @@ struct MergeDriver {
       for await (peer, report) in tasks where report?.incarnation == peer.incarnation.hexadecimal {
         reports[peer] = report
       }
-      for (peer, report) in reports {
-        guard let start = report.firstSegment?.lowerBound else { continue }
-        // Such a member must not count as a copy, or the last one that has the records could be removed.
-        if view.committed.state.lacksNeededEntries(startingAt: start) { reports[peer]?.files.hasDamagedSegments = true }
-      }
       return reports
     }
   }
@@ -86,6 +97,9 @@ struct MergeDriver {
     let (status, log) = (view.status, files.log)
     var observation = MergeLeader.Observation(committed: view.committed, members: members, reports: reports)
     observation.refusing = Set(status.raft.followers.filter(\.refusesEntries).map(\.peer))
+    let committed =
+      committedAtLastRound.flatMap { $0.term == status.raft.role.term ? $0.index : nil } ?? status.raft.commitIndex
+    observation.lagging = Set(status.raft.followers.filter { $0.isStalled || $0.match < committed }.map(\.peer))
     observation.wantedFrom = status.raft.followers.filter { $0.isActive && !$0.refusesEntries }.map {
       $0.match.advanced(by: 1)
     }

@@ -16,19 +16,38 @@ extension MergeLeader.Observation {
   /// The number of voters that must agree on that merge. It is below a quorum only if fewer can have the segments.
   var repairQuorum: Int { max(1, min(members.quorum, members.voters.count { lateStart(of: $0) == nil })) }
 
-  /// Returns the voter that should take over if the leader is such a member. It cannot plan then, or, while `log` is the
-  /// only topic, its plan would delete those records on all members.
+  /// The members' reports about their files. Such a member is no copy while a voter may have what it lacks, or the last
+  /// one that has the records could be removed.
+  var fileReports: [Peer: FileReport] {
+    var files = reports.mapValues(\.files)
+    for member in reports.keys {
+      guard let start = lateStart(of: member), !votersThatMayStart(before: start).isEmpty else { continue }
+      files[member]?.hasDamagedSegments = true
+    }
+    return files
+  }
+
+  /// The voters that may have records which the leader's next plan would delete on all members.
+  var awaitedVoters: [Peer] { lacksRetainedRecords ? startAfterGap.map(votersThatMayStart) ?? [] : [] }
+
+  /// Returns the voter that should take over if the leader is such a member, and so cannot or must not plan.
   func successorAfterLoss(segmentBytes: UInt64) -> Peer? {
-    guard let own = startAfterGap, committed.state.topics.neededFrom < own else { return nil }
+    guard let own = startAfterGap, lacksRetainedRecords || committed.state.lacksNeededEntries(startingAt: own) else {
+      return nil
+    }
     let candidates = members.voters.compactMap { voter -> (peer: Peer, start: LogIndex)? in
       guard let report = reports[voter], let start = report.firstSegment?.lowerBound, start < own,
-        !refusing.contains(voter)
+        !refusing.contains(voter), !lagging.contains(voter), !report.files.hasDamagedSegments
       else { return nil }
-      // A voter without space would ignore the offer, and each attempt keeps producers waiting.
+      // Each attempt keeps producers waiting, so the voter must be able to lead at once and to go on leading.
       let space = DiskSpace(freeBytes: report.freeBytes, totalBytes: report.diskBytes, segmentBytes: segmentBytes)
       return space.pressure == .short ? nil : (voter, start)
     }
     return candidates.min { $0.start < $1.start }?.peer
+  }
+
+  private func votersThatMayStart(before start: LogIndex) -> [Peer] {
+    members.voters.filter { reports[$0]?.firstSegment.map { $0.lowerBound < start } ?? true }
   }
 
   /// Returns the member's first entry if it has lost the ones before.

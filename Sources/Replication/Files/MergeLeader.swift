@@ -50,6 +50,8 @@ package struct MergeLeader: Sendable {
     package var reports: [Peer: MemberReport]
     /// The members that answer but accept no entries, as on a full disk.
     package var refusing: Set<Peer> = []
+    /// The followers that lack entries which were committed a round ago.
+    package var lagging: Set<Peer> = []
     /// The first entry that each active follower, and the archive, has yet to get.
     package var wantedFrom: [LogIndex] = []
     package var archivedBefore = LogIndex(.max)
@@ -66,6 +68,8 @@ package struct MergeLeader: Sendable {
     package var lacksArchive = false
     /// Where the leader's segments begin, if its merged files do not reach that far.
     package var startAfterGap: LogIndex?
+    /// That gap precedes the first topic, so a plan would move the start past it, and its records have not expired.
+    package var lacksRetainedRecords = false
 
     package init(committed: CommittedState, members: Raft.Configuration, reports: [Peer: MemberReport]) {
       (self.committed, self.members, self.reports) = (committed, members, reports)
@@ -157,7 +161,8 @@ package struct MergeLeader: Sendable {
     let estimate: [Action] = [.setSpace(state.needsMerges(with: settings.tiering) ? space : nil)]
     skippedUntil = skippedUntil.filter { $0.value > now }
 
-    let copies = members.members.filter { observation.reports[$0.peer]?.files.isCopy(of: state.manifest) == true }
+    let fileReports = observation.fileReports
+    let copies = members.members.filter { fileReports[$0.peer]?.isCopy(of: state.manifest) == true }
     if let other = observation.successorAfterLoss(segmentBytes: settings.segmentBytes) {
       return estimate + [.handOver(to: other)]
     }
@@ -182,6 +187,7 @@ package struct MergeLeader: Sendable {
         isForbidden ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, time: time, at: now)
       return estimate + verdict + confirmErasure(observation, time: time)
     }
+    guard observation.awaitedVoters.isEmpty else { return estimate + confirmErasure(observation, time: time) }
 
     let request = PlanRequest(
       survey: survey, limits: limits(observation, space, at: now), ages: ages, observation: observation,

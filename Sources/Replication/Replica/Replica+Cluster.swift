@@ -18,6 +18,11 @@ extension Replica: ClusterControl {
     // Every doubt about the records comes first: the operator takes a leader that refuses producers for a sound copy.
     if status.problem == nil { status.problem = powerLoss(status.raft) ?? producerRefusal?.description }
     if status.problem == nil { status.problem = readRefusal.map { "it serves no reads, because \($0): \($1)" } }
+    if status.problem == nil, state.isLeader, !state.files.awaitedVoters.isEmpty {
+      status.problem =
+        "its oldest segments are missing, so retention waits until \(state.files.awaitedVoters.names) can lead: "
+        + "start or repair such a voter, or remove it and lose those records"
+    }
     if state.files.space.shortage != nil {
       if status.raft.hasSpace, state.files.space.ownSpace?.pressure != .short, !state.files.fullest.contains(peer) {
         status.membersWithoutSpace = state.files.fullest.map(\.id)
@@ -162,6 +167,7 @@ extension Replica: ClusterControl {
     state.cluster.role = summary
     state.files.reports = [:]
     state.files.fullest = []
+    state.files.awaitedVoters = []
     state.files.space.roleChanged(isLeader: state.isLeader)
     state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? environment.now : nil
     if PlantedNodeFault.leaderKnowsCommittedOnly.isPlanted, state.isLeader { state.views.forgetUncommitted() }

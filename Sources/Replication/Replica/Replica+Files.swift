@@ -12,6 +12,8 @@ struct FileState {
   var space = SpaceEstimate()
   /// On a leader: the voters that had no more disk space than a quorum, when they were last asked.
   var fullest: [Peer] = []
+  /// On a leader: see ``MergeLeader/Observation/awaitedVoters``.
+  var awaitedVoters: [Peer] = []
   /// A clause that describes the data this node is fetching; nil: nothing.
   var lack: String?
   /// The first damaged segment of this node, as a sentence; nil: none.
@@ -134,6 +136,13 @@ extension Replica {
     (state.files.reports[member] ?? FileReport()).isCopy(of: state.views.committed.manifest)
   }
 
+  /// Once there are topics, a member that has not reported may have lost segments.
+  private func isProvenCopy(_ member: Peer) -> Bool {
+    guard isCopy(member) else { return false }
+    return state.files.reports[member] != nil || state.views.committed.state?.topics.isUnused != false
+      || (member == peer && log.isContiguous)
+  }
+
   /// The core counts entries only. Without this, replacing the members one by one would lose all that was merged.
   func refusalForFiles(of change: MembershipChange) -> ChangeRefusal? {
     guard state.isLeader, let members = state.cluster.members else { return nil }
@@ -144,7 +153,7 @@ extension Replica {
       return members[id].map { $0.role == .learner && !isCopy($0.peer) } == true ? .lacksFiles(id) : nil
     case .remove(let id), .demote(let id):
       let others = members.voters.filter { $0.id != id }
-      return members[id]?.role != .voter || others.contains(where: isCopy)
+      return members[id]?.role != .voter || others.contains(where: isProvenCopy)
         ? nil : others.first.map { .lacksFiles($0.id) }
     case .addLearner, .setAddress: return nil
     }
