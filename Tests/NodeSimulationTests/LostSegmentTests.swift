@@ -107,6 +107,8 @@ struct LostSegmentTests {
       try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("\(holder.name) can lead") == true }
       try lab.letRetentionRun()
       #expect(lab.state?.retainedFrom == Offset(0))
+      let leader = try #require(lab.cluster.leader?.server)
+      #expect(leader.process.loop.enter { leader.replica.refusalForFiles(of: .remove(NodeID(holder.name))) } == nil)
       lab.cluster.start(holder)
       try lab.run { lab.cluster.leader === holder }
       try lab.letRetentionRun()

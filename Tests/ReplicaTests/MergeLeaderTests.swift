@@ -194,9 +194,13 @@ import Testing
     for peer in Self.peers.dropFirst() { observation.reports[peer]?.firstSegment = LogIndex(3)..<LogIndex(9) }
     observation.refusing = [Self.peers[1]]
     let beside = decide(observation)
+    observation.refusing = []
+    observation.lagging = [Self.peers[1]]
     observation.reports[Self.peers[2]]?.freeBytes = 1
     let without = decide(observation)
-    #expect(beside == ["hand over to c"] && without.last == "plan")
+    observation.reports[Self.peers[0]]?.freeBytes = 1
+    let amongFullDisks = decide(observation)
+    #expect(beside == ["hand over to c"] && without.last == "plan" && amongFullDisks.last == "hand over to c")
   }
 
   @Test("a leader that has lost segments passes over a voter that lags or has damage")

@@ -35,15 +35,15 @@ extension Log {
   /// with a full disk removes only expired ones. It may wait for the disk.
   package func lacksRecords(from offset: Offset, keptBy policy: RetentionPolicy, ages: Ages) throws(LogError) -> Bool {
     let first = try view().segments[0]
-    guard offset < first.base.nextOffset, try first.open()?.store.partialCheckpoint().topics.isUnused == true else {
-      return false
-    }
+    guard offset < first.base.nextOffset, let store = try first.open()?.store,
+      try store.partialCheckpoint().topics.isUnused
+    else { return false }
     var newest = first.header.maximumAppendTime
     // That maximum stays at the time of a clock that was ahead, and says nothing about later records.
     if ages.clockWentBack(after: newest) { newest = try first.firstAppendTime() ?? ages.now }
     // If the policy would remove the newest missing segment, it would remove all of them.
     let missing = SegmentSummary(
-      start: first.base, end: first.base, bytes: UInt64(configuration.maximumStoreBytes),
+      start: first.base, end: first.base, bytes: store.firstPosition.rawValue + UInt64(configuration.maximumStoreBytes),
       maximumAppendTime: newest)
     return policy.rule(for: [missing] + (try segments(ages: ages)), ages: ages) == nil
   }

@@ -40,12 +40,13 @@ struct MergeDriver {
       members.voters.compactMap { reports[$0]?.freeBytes }.sorted(by: >).dropFirst(members.quorum - 1).first ?? 0
     var observation = observe(view, members, reports)
     committedAtLastRound = (view.status.raft.role.term, view.status.raft.commitIndex)
-    files.replica.updateFiles { [fileReports = observation.fileReports] in
+    // A leader that cannot read its oldest segment must assume the worst.
+    observation.lacksRetainedRecords = (try? await lacksRetainedRecords(observation)) ?? true
+    files.replica.updateFiles { [fileReports = observation.fileReports, awaited = observation.awaitedVoters] in
       $0.reports = fileReports
+      $0.awaitedVoters = awaited
       $0.fullest = members.voters.filter { reports[$0].map { $0.freeBytes <= free } ?? false }
     }
-    observation.lacksRetainedRecords = try await lacksRetainedRecords(observation)
-    files.replica.updateFiles { [awaited = observation.awaitedVoters] in $0.awaitedVoters = awaited }
     try await carryOut(leader.decide(observation, at: files.now), view)
   }
 
@@ -54,7 +55,8 @@ struct MergeDriver {
     guard observation.startAfterGap.map({ $0 > state.topics.neededFrom }) == true,
       let retention = observation.retention, let ages = retention.ages, let deletion = observation.deletion
     else { return false }
-    let policy = retention.isHeld ? RetentionPolicy() : deletion.retention
+    // During a hold, only a plan for tiering moves the start.
+    let policy = retention.isHeld && files.tierPolicy != nil ? RetentionPolicy() : deletion.retention
     return try await files.runBlocking { [log = files.log] in
       try log.lacksRecords(from: max(state.retainedFrom, state.topics.logStart), keptBy: policy, ages: ages)
     }

@@ -21,8 +21,10 @@ extension MergeLeader.Observation {
   var fileReports: [Peer: FileReport] {
     var files = reports.mapValues(\.files)
     for member in reports.keys {
-      guard let start = lateStart(of: member), !votersThatMayStart(before: start).isEmpty else { continue }
-      files[member]?.hasDamagedSegments = true
+      guard let start = lateStart(of: member) else { continue }
+      // Removing an awaited voter that is gone for good is the only way to end that wait.
+      let holders = votersThatMayStart(before: start).filter { !lacksRetainedRecords || reports[$0] != nil }
+      if !holders.isEmpty { files[member]?.hasDamagedSegments = true }
     }
     return files
   }
@@ -31,7 +33,9 @@ extension MergeLeader.Observation {
   var awaitedVoters: [Peer] { lacksRetainedRecords ? startAfterGap.map(votersThatMayStart) ?? [] : [] }
 
   /// Returns the voter that should take over if the leader is such a member, and so cannot or must not plan.
-  func successorAfterLoss(segmentBytes: UInt64) -> Peer? {
+  ///
+  /// - Parameter isQuorumShort: Producers are refused anyway, and only a plan can free space.
+  func successorAfterLoss(segmentBytes: UInt64, isQuorumShort: Bool) -> Peer? {
     guard let own = startAfterGap, lacksRetainedRecords || committed.state.lacksNeededEntries(startingAt: own) else {
       return nil
     }
@@ -41,7 +45,7 @@ extension MergeLeader.Observation {
       else { return nil }
       // Each attempt keeps producers waiting, so the voter must be able to lead at once and to go on leading.
       let space = DiskSpace(freeBytes: report.freeBytes, totalBytes: report.diskBytes, segmentBytes: segmentBytes)
-      return space.pressure == .short ? nil : (voter, start)
+      return space.pressure == .short && !isQuorumShort ? nil : (voter, start)
     }
     return candidates.min { $0.start < $1.start }?.peer
   }

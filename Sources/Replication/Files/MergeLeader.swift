@@ -163,7 +163,7 @@ package struct MergeLeader: Sendable {
 
     let fileReports = observation.fileReports
     let copies = members.members.filter { fileReports[$0.peer]?.isCopy(of: state.manifest) == true }
-    if let other = observation.successorAfterLoss(segmentBytes: settings.segmentBytes) {
+    if let other = observation.successorAfterLoss(segmentBytes: settings.segmentBytes, isQuorumShort: isShort) {
       return estimate + [.handOver(to: other)]
     }
     // Records that a full disk made this node remove early are in no file: the next plan moves the start past them.

@@ -14,15 +14,10 @@ extension Replica: ClusterControl {
       peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status,
       extent: state.views.logExtent,
       leaderless: state.cluster.leaderlessSince.map { Duration(environment.now - $0) })
-    status.problem = loss(status.raft) ?? problem ?? state.files.damage ?? state.files.lack
+    status.problem = loss(status.raft) ?? problem ?? state.files.damage ?? waitForSuccessor ?? state.files.lack
     // Every doubt about the records comes first: the operator takes a leader that refuses producers for a sound copy.
     if status.problem == nil { status.problem = powerLoss(status.raft) ?? producerRefusal?.description }
     if status.problem == nil { status.problem = readRefusal.map { "it serves no reads, because \($0): \($1)" } }
-    if status.problem == nil, state.isLeader, !state.files.awaitedVoters.isEmpty {
-      status.problem =
-        "its oldest segments are missing, so retention waits until \(state.files.awaitedVoters.names) can lead: "
-        + "start or repair such a voter, or remove it and lose those records"
-    }
     if state.files.space.shortage != nil {
       if status.raft.hasSpace, state.files.space.ownSpace?.pressure != .short, !state.files.fullest.contains(peer) {
         status.membersWithoutSpace = state.files.fullest.map(\.id)
@@ -60,6 +55,12 @@ extension Replica: ClusterControl {
     guard !status.skippedMembers.isEmpty else { return nil }
     return "after a loss of power, it has voted without \(status.skippedMembers.names), which may have acknowledged "
       + "entries that the leader lacks: \(Self.skipRemedy)"
+  }
+
+  private var waitForSuccessor: String? {
+    guard state.isLeader, !state.files.awaitedVoters.isEmpty else { return nil }
+    return "its oldest segments are missing, so retention waits until \(state.files.awaitedVoters.names) can lead: "
+      + "start or repair such a voter, or remove it and lose those records"
   }
 
   private var problem: String? {
