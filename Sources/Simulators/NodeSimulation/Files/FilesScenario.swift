@@ -31,7 +31,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
   private let fillsDisks: Bool
   private let drill: TieredDrill
   private var isHealed = false
-  /// A restored cluster has holds of its own.
+  /// A restored cluster has holds of its own, and so has a disk that was put back from a copy.
   private var isRestored = false
   /// The cluster on copies of the disks, once there is one.
   private var copy: Cluster?
@@ -160,7 +160,10 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       let backup = BackupDrill(technician: technician, store: store)
       guard !cluster.settings.runsQueue else { return try await backup.restore() }
       guard settings.localBytes > 0 else {
-        if cluster.nodes.count == 1 { try await backup.rollBack(cluster.nodes[0]) }
+        if cluster.nodes.count == 1 {
+          isRestored = true
+          try await backup.rollBack(cluster.nodes[0])
+        }
         return try await backup.restore()
       }
       let tiers = TierDrill(technician: technician, store: store)
