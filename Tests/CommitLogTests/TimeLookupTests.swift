@@ -123,6 +123,29 @@ struct TimeLookupTests {
     #expect(try start(of: log, by: policy, history, atSecond: 121) == Offset(3))
   }
 
+  @Test(
+    "a step of the clock after the ages were taken makes no record old",
+    arguments: [[100], [100, 5000, 100]] as [[Int64]], 0...12)
+  func stepAfterAgesWereTaken(clockSeconds: [Int64], count: Int) throws {
+    let directory = try TemporaryDirectory()
+    let log = try Log(directory: directory.path, configuration: Self.configuration)
+    var history = ClockHistory()
+    for second in clockSeconds {
+      history.step(to: Timestamp(microseconds: second * Self.second), hold: nil)
+      try append([second * Self.second], to: log)
+    }
+    let now = Timestamp(microseconds: 1000 * Self.second)
+    history.run(until: now)
+    let firstFresh = log.flushedEnd.nextOffset
+    // With one of the counts, the record after the step begins a segment.
+    try append(Array(repeating: now.microseconds, count: count), to: log)
+    let ages = Ages(
+      history, now: now, quorum: QuorumTime(ofOnlyVoter: now), firstUndatedEntry: log.flushedEnd.nextIndex)
+    try append([Self.second], to: log)
+    let start = RetentionPolicy(maximumAge: .seconds(20)).start(of: try log.segments(ages: ages), ages: ages)
+    #expect(start.nextOffset <= firstFresh)
+  }
+
   @Test("what is not flushed is not found")
   func unflushed() throws {
     let directory = try TemporaryDirectory()

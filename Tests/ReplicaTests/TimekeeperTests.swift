@@ -72,7 +72,7 @@ import Testing
       self.keepsHistory = keepsHistory
       uptime = 0
       term = Term(term.rawValue + 1)
-      keeper = Timekeeper(tail: tail, time: clock, uptime: .zero)
+      keeper = Timekeeper(tail: tail, before: index.advanced(by: 1), time: clock, uptime: .zero)
       append(.noOperation(timestamp: clock))
     }
 
@@ -81,9 +81,11 @@ import Testing
       index = index.advanced(by: 1)
       state.apply(entry.stamped(index: index, term: term, baseOffset: Offset(0), appendTime: time))
       tail = LogTail(term: term, newest: time, latest: state.maximumAppendTime)
-      keeper?.appended(in: term, at: time)
+      keeper?.appended(index, in: term, at: time)
     }
   }
+
+  private static let emptyTail = LogTail(term: Term(1), newest: nil, latest: nil)
 
   private func hours(_ duration: Duration) -> Int { Int(duration.components.seconds / 3600) }
 
@@ -117,14 +119,28 @@ import Testing
   @Test func `A follower that takes over from a leader whose clock was behind sees no downtime`() throws {
     let node = Node([.restart(down: 240, error: -120), .write])
     let now = node.clock.advanced(by: .seconds(120 * 3600))
-    var follower = Timekeeper(tail: LogTail(term: Term(1), newest: nil, latest: nil), time: now, uptime: .zero)
-    follower.appended(in: node.term, at: node.clock)
-    follower.appended(in: Term(9), at: now)
+    var follower = Timekeeper(tail: Self.emptyTail, before: LogIndex(1), time: now, uptime: .zero)
+    follower.appended(LogIndex(1), in: node.term, at: node.clock)
+    follower.appended(LogIndex(2), in: Term(9), at: now)
     _ = follower.review(time: now, uptime: .zero, leading: Term(9), hold: nil) {
       Timekeeper.Source(stored: nil, origins: node.state.termOrigins)
     }
     let ages = Ages(try #require(follower.history), now: now, quorum: QuorumTime(ofOnlyVoter: now))
     #expect(ages.age(of: node.writes[0].stamp) == .zero && follower.needsStoring)
+  }
+
+  @Test func `A leader dates its own entries at once, and a follower at its next review`() {
+    let node = Node([.write])
+    #expect(node.keeper?.firstUndatedEntry == node.index.advanced(by: 1))
+    var follower = Timekeeper(tail: Self.emptyTail, before: LogIndex(5), time: node.clock, uptime: .zero)
+    func review() { _ = follower.review(time: node.clock, uptime: .zero, leading: nil, hold: nil) { nil } }
+    review()
+    follower.appended(LogIndex(5), in: Term(1), at: node.clock)
+    #expect(follower.firstUndatedEntry == LogIndex(5))
+    review()
+    #expect(follower.firstUndatedEntry == LogIndex(6))
+    follower.appended(LogIndex(4), in: Term(2), at: node.clock)
+    #expect(follower.firstUndatedEntry == LogIndex(4), "another leader has replaced entries")
   }
 
   @Test func `A leader that is ahead of the quorum counts only its running time`() {

@@ -156,8 +156,12 @@ extension Log {
       let segment = view.segments[number]
       let next = number + 1 < view.segments.count ? view.segments[number + 1] : nil
       var last = next?.header.maximumAppendTime ?? view.maximumAppendTime
-      if ages.clockWentBack(after: last) {
-        let following = try (next == nil ? view.newestAppendTime : next?.firstAppendTime()) ?? ages.now
+      let end = (next?.base ?? view.accepted).nextIndex
+      if end > ages.firstUndatedEntry {
+        last = ages.now
+      } else if ages.clockWentBack(after: last) {
+        let datedNext = end < ages.firstUndatedEntry ? next : nil
+        let following = try (next == nil ? view.newestAppendTime : datedNext?.firstAppendTime()) ?? ages.now
         if let next, next !== view.segments.last { cache.used(next) }
         // The maximum only dates the segment that ended when the clock went back.
         let endsWithMaximum =

@@ -84,7 +84,7 @@ extension Replica {
 
   private func append(_ batches: [RecordBatch], _ id: WriteID) {
     state.views.appended(batches)
-    for batch in batches { state.clocks.keeper.appended(in: batch.term, at: batch.appendTime) }
+    for batch in batches { state.clocks.keeper.appended(batch.index, in: batch.term, at: batch.appendTime) }
     storage.submit { (writer) throws(LogWriterError) in try writer.submit(batches, ticket: WriteTicket(id)) }
   }
 
@@ -106,7 +106,8 @@ extension Replica {
     state.proposals.failPending(.leadershipLost)
     state.views.reset(to: derived, start: snapshot.start)
     state.clocks.keeper.reset(
-      to: LogTail(term: snapshot.start.lastTerm, newest: nil, latest: derived.maximumAppendTime))
+      to: LogTail(term: snapshot.start.lastTerm, newest: nil, latest: derived.maximumAppendTime),
+      before: snapshot.start.nextIndex)
     state.readers.logReplaced()
     recordExtent()
     metrics.snapshotsInstalled.increment()

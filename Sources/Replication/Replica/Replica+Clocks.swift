@@ -36,7 +36,9 @@ extension Replica {
     guard let history = state.clocks.keeper.history, let quorumTime else { return nil }
     let now = environment.time
     // A process that was frozen may get here before its next review.
-    return Ages(history, now: min(now, history.end.believable), quorum: quorumTime)
+    return Ages(
+      history, now: min(now, history.end.believable), quorum: quorumTime,
+      firstUndatedEntry: state.clocks.keeper.firstUndatedEntry)
   }
 
   func changeClocks(_ change: (inout MemberClocks) -> Void) {

@@ -51,7 +51,8 @@ final class ReplicaState {
     clocks = ClockState(
       members: MemberClocks(of: core.peer),
       keeper: Timekeeper(
-        tail: log.times, time: environment.time, uptime: .nanoseconds(environment.now.uptimeNanoseconds)))
+        tail: log.times, before: log.flushedEnd.nextIndex, time: environment.time,
+        uptime: .nanoseconds(environment.now.uptimeNanoseconds)))
     deletions = DeletionLog(logger: logger)
     clocks.members.setMembers(core.status.configuration?.configuration)
     views = StateViews(log.derivedState, start: log.start, end: log.flushedEnd)

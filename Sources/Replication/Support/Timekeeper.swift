@@ -21,8 +21,11 @@ struct Timekeeper {
   private(set) var needsStoring = false
   /// Whether the clock has gone back since the history was stored.
   private(set) var wentBack = false
+  /// See ``Ages/firstUndatedEntry``. A follower hears of its leader's steps only at the next review.
+  private(set) var firstUndatedEntry = LogIndex(0)
 
   private var tail: LogTail
+  private var nextIndex: LogIndex
   /// The tail before the first entry of the last term.
   private var earlierTail: LogTail
   /// The uptimes at which this process received the last entries of the two tails, if it did.
@@ -32,14 +35,17 @@ struct Timekeeper {
   private var lastJump = Timestamp.distantPast
   private var storedAt = Duration.zero
 
-  init(tail: LogTail, time: Timestamp, uptime: Duration) {
+  init(tail: LogTail, before nextIndex: LogIndex, time: Timestamp, uptime: Duration) {
     self.tail = tail
+    self.nextIndex = nextIndex
     earlierTail = tail
     lastReview = (time, uptime)
   }
 
-  /// The log now ends with an entry of this term and time.
-  mutating func appended(in term: Term, at time: Timestamp) {
+  /// The log now ends with this entry.
+  mutating func appended(_ index: LogIndex, in term: Term, at time: Timestamp) {
+    nextIndex = index.advanced(by: 1)
+    firstUndatedEntry = term == self.term ? nextIndex : min(firstUndatedEntry, index)
     if term != tail.term {
       earlierTail = tail
       received.earlierTail = received.tail
@@ -49,7 +55,11 @@ struct Timekeeper {
   }
 
   /// A snapshot has replaced the log.
-  mutating func reset(to tail: LogTail) { self.tail = tail }
+  mutating func reset(to tail: LogTail, before nextIndex: LogIndex) {
+    self.tail = tail
+    self.nextIndex = nextIndex
+    firstUndatedEntry = LogIndex(0)
+  }
 
   /// Call it once a second, and before a new leader appends anything but its first entry.
   ///
@@ -64,6 +74,7 @@ struct Timekeeper {
     let expected = lastReview.time.advanced(by: passed)
     let step = Self.step(from: expected, to: time)
     lastReview = (time, uptime)
+    firstUndatedEntry = nextIndex
     if let step { lastJump = step > .zero ? time : .distantPast }
     guard let leading, leading == term else {
       return derive(from: source(), at: time, uptime: uptime, leading: leading, hold: hold) ?? step

@@ -7,13 +7,19 @@ package struct Ages: Sendable {
 
   /// The time of the clock that stamps entries.
   package let now: Timestamp
+  /// The first entry that was appended after these ages were taken. The clock may have stepped before it, so they cannot
+  /// date its timestamp or a later one.
+  package let firstUndatedEntry: LogIndex
   private var history: ClockHistory
   /// The microseconds at the end of the history that this clock, and a quorum's clocks, have not reached.
   private let unreached: (own: Int64, quorum: Int64)
 
   /// - Parameter history: The cluster has run from its end until `now`.
-  package init(_ history: ClockHistory, now: Timestamp, quorum: QuorumTime) {
+  package init(
+    _ history: ClockHistory, now: Timestamp, quorum: QuorumTime, firstUndatedEntry: LogIndex = LogIndex(.max)
+  ) {
     self.now = now
+    self.firstUndatedEntry = firstUndatedEntry
     self.history = history
     self.history.run(until: now)
     let end = self.history.end.bounded
