@@ -23,4 +23,13 @@ struct LogSurveyTests {
     try survey.update(log, committed, end: log.flushedEnd, ages: Ages(at: tiered.now))
     #expect(survey.segments.map { $0.shares.map(\.bytes) } == [[UInt32(record.byteCount)], [UInt32(record.byteCount)]])
   }
+
+  @Test func `The topic log is not charged for a topic that was purged in the first segment`() throws {
+    let tiered = try TieredLog([TopicSettings()])
+    try tiered.write(to: 1, bytes: 1000)
+    try tiered.change(.delete(id: TopicID(high: 0, low: 1)))
+    let record = tiered.log.next(["record"])
+    try tiered.append([record])
+    #expect(try tiered.surveyed().segments.map { $0.shares.map(\.bytes) } == [[UInt32(record.byteCount)]])
+  }
 }

@@ -145,7 +145,7 @@ extension LogSurvey.Segment {
     // Before topics, all of a segment is of `log`.
     add(
       .log, log,
-      before.clusterVersion.has(.topics) || !after.topics.partitions.isEmpty
+      before.clusterVersion.has(.topics) || !after.topics.isUnused
         ? min(bytes, logBytes &- before.manifest.logBytes) : bytes)
     for partition in after.topics.partitions {
       let earlier = before.topics.partition(partition.number)
