@@ -11,6 +11,8 @@ extension RetentionRun {
     var place: RecordPlace
     var receipt: QueueReceipt
     var delivery: Int
+    /// The server's count of deliveries, with this one.
+    var attempt: Int
   }
 
   /// A due job must come within so many seconds.
@@ -73,7 +75,8 @@ extension RetentionRun {
   private func hold(_ item: ReceivedRecords.Item, of name: String) throws -> HeldJob? {
     guard let topic = model.topic(named: item.partition.topic) else { return nil }
     let place = RecordPlace(topic: topic, partition: item.partition.index, offset: Int(item.offset.rawValue))
-    let job = HeldJob(queue: name, place: place, receipt: item.receipt, delivery: nextSerial())
+    let job = HeldJob(
+      queue: name, place: place, receipt: item.receipt, delivery: nextSerial(), attempt: item.deliveries)
     note("\(name) delivers \(model.name(of: place)), attempt \(item.deliveries)")
     try model.deliver(place, in: name, count: item.deliveries, delivery: job.delivery)
     site.recorder.cover("a job runs")
@@ -103,7 +106,7 @@ extension RetentionRun {
         note("the lock of \(model.name(of: job.place)) had ended")
         try model.observeEndOfLock(on: job.place, in: name, delivery: job.delivery)
       } else {
-        model.respond(response, to: job.place, in: name, delivery: job.delivery)
+        model.respond(response, to: job.place, in: name, delivery: job.delivery, attempt: job.attempt)
         if kind == .renew { heldJobs.append(job) }
       }
     }

@@ -115,9 +115,11 @@ extension RetentionModel {
   }
 
   /// The server has confirmed a worker's response.
-  mutating func respond(_ response: Response, to place: RecordPlace, in name: String, delivery: Int) {
+  mutating func respond(_ response: Response, to place: RecordPlace, in name: String, delivery: Int, attempt: Int) {
     guard let queue = contents.queues[name], var job = queue.jobs[place] else { return }
     job.state = .open
+    // The lock has lasted, so no redrive has reset the count, even if the model had to allow for that.
+    job.deliveries = attempt
     job.lock = nil
     switch response {
     case .accept: return finish(place, in: name, as: .accepted)

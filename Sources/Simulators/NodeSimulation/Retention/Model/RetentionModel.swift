@@ -126,9 +126,12 @@ struct RetentionModel {
     {
       hinderedUntil = time.now
     }
-    // A hold lasts at least until the clocks show the end that it was given.
+    // A hold lasts at least until the clocks show the end that it was given. A step forward does not bring that end
+    // closer, unless it undoes a step that the cluster has recorded.
     let mayBeHeld = contents.holds.contains {
-      !time.hasSurelyPassed($0.duration, since: $0.since) || time.leastOfTrueAndWallTime(since: $0.since) < $0.duration
+      let longest = $0.duration + time.now.unrecordedSetbacks - $0.since.unrecordedSetbacks
+      return !time.hasSurelyPassed(longest, since: $0.since)
+        || time.leastOfTrueAndWallTime(since: $0.since) < $0.duration
     }
     let isHindered = areDisksShort || isStoreFailing || mayBeHeld
     if exchange(&wasHindered, with: isHindered) || isHindered { hinderedUntil = time.now }

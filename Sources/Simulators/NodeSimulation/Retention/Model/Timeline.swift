@@ -26,6 +26,8 @@ struct Timeline {
     var falseDowntime = Duration.zero
     /// See ``RetentionException/clocksMovedBeforeVersion4``.
     var unrecordedSteps = Duration.zero
+    /// How far the clocks have gone back while the cluster recorded no steps.
+    var unrecordedSetbacks = Duration.zero
     /// How far the clocks of a quorum are ahead.
     var clockError = Duration.zero
     var clockChanges = 0
@@ -87,6 +89,7 @@ struct Timeline {
     let step = error - exchange(&now.clockError, with: error)
     let isUnrecorded = !recordsSteps || isErrorUnrecorded
     if isUnrecorded { now.unrecordedSteps += max(.zero, step) }
+    if !recordsSteps { now.unrecordedSetbacks += max(.zero, .zero - step) }
     isErrorUnrecorded = isUnrecorded && error < .zero
     return step
   }
