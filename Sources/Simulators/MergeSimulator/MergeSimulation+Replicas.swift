@@ -234,6 +234,8 @@ extension MergeSimulation {
     guard replica.isCurrent, replica.log.isContiguous, replica.keeper.report.isCopy(of: model.state.manifest) else {
       return false
     }
+    // Until the first plan says which entries are needed, the loss of the oldest segments does not show.
+    if model.state.topics.neededFrom.rawValue == 0, replica.log.start.nextIndex.rawValue > 1 { return true }
     if replica.mayLack {
       replica.mayLack = replica.log.merged.files.count { (try? replica.log.merged.verify($0)) == nil } > 0
     }
