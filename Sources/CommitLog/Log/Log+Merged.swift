@@ -40,7 +40,9 @@ extension Log {
     else { return false }
     var newest = first.header.maximumAppendTime
     // That maximum stays at the time of a clock that was ahead, and says nothing about later records.
-    if ages.clockWentBack(after: newest) { newest = try first.firstAppendTime() ?? ages.now }
+    if ages.clockWentBack(after: newest) {
+      newest = try (first.base.nextIndex < ages.firstUndatedEntry ? first.firstAppendTime() : nil) ?? ages.now
+    }
     // If the policy would remove the newest missing segment, it would remove all of them.
     let missing = SegmentSummary(
       start: first.base, end: first.base, bytes: store.firstPosition.rawValue + UInt64(configuration.maximumStoreBytes),

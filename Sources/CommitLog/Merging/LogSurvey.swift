@@ -142,7 +142,8 @@ extension LogSurvey.Segment {
   fileprivate mutating func addShares(
     from before: DerivedState, to after: DerivedState, log: Range<Offset>, logBytes: UInt64
   ) {
-    // Before topics, all of a segment is of `log`.
+    // Before topics, all of a segment is of `log`. Bytes are only counted from that upgrade on. If a topic was created
+    // in the segment of the upgrade, a limit of size may therefore be exceeded by this one segment.
     add(
       .log, log,
       before.clusterVersion.has(.topics) || !after.topics.isUnused

@@ -64,14 +64,17 @@ final class Housekeeper: Sendable {
   func checkRetention(_ own: RetentionPolicy, of replica: Replica) {
     let known = replica.ages
     let ages = known ?? Ages(at: environment.time)
+    let lastTerm = replica.state.clocks.keeper.lastTerm
     let policy = replica.state.clocks.members.safest(with: DeletionSettings(retention: own)).retention
     // A log that is closed or has failed keeps what it has.
     environment.runBlocking { [log] in try log.segments(ages: ages) }.assumeIsolated().whenSuccess { segments in
       guard let first = segments.first else { return }
       self.count(segments, from: first.start)
       let status = replica.nodeStatus
+      // The ages cannot date entries with which another leader has replaced the tail meanwhile.
+      let isDated = known != nil && replica.state.clocks.keeper.lastTerm == lastTerm
       // During a hold even a full disk keeps its segments. The leader ends the hold if a quorum needs the space.
-      let start = status.retention.isHeld || known == nil ? first.start : policy.start(of: segments, ages: ages)
+      let start = status.retention.isHeld || !isDated ? first.start : policy.start(of: segments, ages: ages)
       replica.noteCommitted()
       let views = replica.state.views
       let limit = self.removeLeftovers(from: first, wantedStart: start, views, isFull: replica.state.disk.isFull)

@@ -42,6 +42,9 @@ struct Timekeeper {
     lastReview = (time, uptime)
   }
 
+  /// The term of the log's last entry.
+  var lastTerm: Term { tail.term }
+
   /// The log now ends with this entry.
   mutating func appended(_ index: LogIndex, in term: Term, at time: Timestamp) {
     nextIndex = index.advanced(by: 1)
