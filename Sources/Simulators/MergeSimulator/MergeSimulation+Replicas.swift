@@ -229,7 +229,9 @@ extension MergeSimulation {
 
   /// As `logctl log verify` finds out.
   private func isSound(_ replica: MergingReplica) -> Bool {
-    guard replica.segmentDamage == nil else { return false }
+    guard replica.segmentDamage == nil, !model.state.lacksNeededEntries(startingAt: replica.log.start.nextIndex) else {
+      return false
+    }
     // After a snapshot it sends some readers elsewhere until its keeper has run, even if there are no files.
     guard replica.isCurrent, replica.log.isContiguous, replica.keeper.report.isCopy(of: model.state.manifest) else {
       return false
