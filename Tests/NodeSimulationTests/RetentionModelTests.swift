@@ -52,7 +52,7 @@ struct RetentionModelTests {
     model.add(topic: topic, to: "q", mayTrim: true)
     let place = model.append(RecordContent(value: "x"), to: topic, partition: 0)
     try model.deliver(place, in: "q", count: 1, delivery: 1)
-    model.respond(response, to: place, in: "q", delivery: 1)
+    model.respond(response, to: place, in: "q", delivery: 1, attempt: 1)
     model.reviewJobs()
     for offset in resets { model.reset("q", to: RecordPlace(topic: topic, partition: 0, offset: offset)) }
     model.review()
