@@ -116,6 +116,22 @@ struct LostSegmentTests {
     }
   }
 
+  @Test func `The first plan after an upgrade is made by a voter that has the records`() throws {
+    try RetentionLab(VersionPlan(.log, raisedTo: .version4)).use { lab in
+      try writeLog(in: lab)
+      try removeOldestSegments(of: [0, 1], in: lab)
+      let holder = lab.cluster.nodes[2]
+      lab.cluster.end(holder, .kill)
+      _ = try lab.leader()
+      lab.cluster.start(holder)
+      try lab.letRetentionRun()
+      try #require(lab.cluster.leader !== holder)
+      try lab.raiseToVersion4()
+      try lab.run { lab.state.map { $0.topics.neededFrom.rawValue > 0 } == true }
+      #expect(lab.state?.retainedFrom == Offset(0) && lab.state?.topics.neededFrom == LogIndex(1))
+    }
+  }
+
   @Test(arguments: [[0], [1], [2], [0, 1], [0, 2], [1, 2]])
   func `Members get the records back from the others`(victims: [Int]) throws {
     try RetentionLab(.newest).use { lab in

@@ -20,6 +20,29 @@ extension Log {
   /// learn of the merges since.
   package var isContiguous: Bool { isContiguous(with: merged.catalog) }
 
+  /// Returns where the segments begin, if the merged files do not reach that far.
+  package func startAfterGap(by state: DerivedState) -> LogIndex? {
+    let served = merged.catalog.end ?? LogIndex(0)
+    // Until the first plan is served, no merge has removed a segment.
+    let reach = served.rawValue > 0 ? served : max(state.topics.neededFrom, LogIndex(1))
+    let first = start.nextIndex
+    return first > reach ? first : nil
+  }
+
+  /// Whether a plan from this log would move the start past records that are to be kept. It may wait for the disk.
+  package func lacksRetainedRecords(
+    of state: DerivedState, keptBy policy: RetentionPolicy, ages: Ages
+  ) throws(LogError) -> Bool {
+    guard let first = startAfterGap(by: state), first > state.topics.neededFrom else { return false }
+    // Nothing removes records of other topics before the first plan.
+    if state.topics.neededFrom.rawValue == 0,
+      try view().segments[0].open()?.store.partialCheckpoint().topics.isUnused == false
+    {
+      return true
+    }
+    return try lacksRecords(from: max(state.retainedFrom, state.topics.logStart), keptBy: policy, ages: ages)
+  }
+
   /// Whether segments have gone that no merge has replaced. It may wait for the disk.
   ///
   /// - Parameter isComplete: The log has all committed entries, as a leader's has. Otherwise one that begins with a

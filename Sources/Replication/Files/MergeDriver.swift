@@ -52,13 +52,13 @@ struct MergeDriver {
 
   private func lacksRetainedRecords(_ observation: MergeLeader.Observation) async throws -> Bool {
     let state = observation.committed.state
-    guard observation.startAfterGap.map({ $0 > state.topics.neededFrom }) == true,
-      let retention = observation.retention, let ages = retention.ages, let deletion = observation.deletion
+    guard observation.startAfterGap != nil, let retention = observation.retention, let ages = retention.ages,
+      let deletion = observation.deletion
     else { return false }
     // During a hold, only a plan for tiering moves the start.
     let policy = retention.isHeld && files.tierPolicy != nil ? RetentionPolicy() : deletion.retention
     return try await files.runBlocking { [log = files.log] in
-      try log.lacksRecords(from: max(state.retainedFrom, state.topics.logStart), keptBy: policy, ages: ages)
+      try log.lacksRetainedRecords(of: state, keptBy: policy, ages: ages)
     }
   }
 
@@ -114,7 +114,7 @@ struct MergeDriver {
     observation.deletion = view.members.safest(with: files.deletion)
     (observation.lastMerge, observation.lackingFiles) = (lastMerge, log.merged.lacking)
     (observation.rewrite, observation.lacksArchive) = (files.keeper.rewrite, files.lacksArchive)
-    observation.startAfterGap = log.isContiguous ? nil : log.start.nextIndex
+    observation.startAfterGap = log.startAfterGap(by: view.committed.state)
     return observation
   }
 

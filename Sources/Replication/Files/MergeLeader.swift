@@ -68,7 +68,7 @@ package struct MergeLeader: Sendable {
     package var lacksArchive = false
     /// Where the leader's segments begin, if its merged files do not reach that far.
     package var startAfterGap: LogIndex?
-    /// That gap precedes the first topic, so a plan would move the start past it, and its records have not expired.
+    /// That gap precedes the first topic or plan, so a plan would move the start past it, and its records have not expired.
     package var lacksRetainedRecords = false
 
     package init(committed: CommittedState, members: Raft.Configuration, reports: [Peer: MemberReport]) {

@@ -67,9 +67,9 @@ extension MergeSimulation {
       try commit([.mergeChange(verdict, timestamp: now)])
       return true
     }
-    if hasLostSegments(leader) {
+    if try !mayPlan(leader) {
       // A server hands over, or waits for a member that it can hand over to.
-      if let other = replicas.indices.first(where: { $0 != away && !hasLostSegments($0) }) { elect(other) }
+      if let other = try replicas.indices.first(where: { try $0 != away && mayPlan($0) }) { elect(other) }
       return true
     }
     var limits = limits
@@ -84,6 +84,15 @@ extension MergeSimulation {
     for entry in entries { try model.checkStarts(of: entry, by: limits.retention, now: now) }
     try commit(entries)
     return !entries.isEmpty
+  }
+
+  private func mayPlan(_ place: Int) throws -> Bool {
+    try !hasLostSegments(place)
+      && !replicas[place].log.lacksRetainedRecords(of: model.state, keptBy: limits.retention, ages: Ages(at: now))
+  }
+
+  private func hasGap(_ replica: MergingReplica) -> Bool {
+    replica.log.start.nextIndex > max(model.state.topics.neededFrom, LogIndex(1))
   }
 
   private func hasLostSegments(_ place: Int) -> Bool {
@@ -229,15 +238,11 @@ extension MergeSimulation {
 
   /// As `logctl log verify` finds out.
   private func isSound(_ replica: MergingReplica) -> Bool {
-    guard replica.segmentDamage == nil, !model.state.lacksNeededEntries(startingAt: replica.log.start.nextIndex) else {
-      return false
-    }
+    guard replica.segmentDamage == nil, !hasGap(replica) else { return false }
     // After a snapshot it sends some readers elsewhere until its keeper has run, even if there are no files.
     guard replica.isCurrent, replica.log.isContiguous, replica.keeper.report.isCopy(of: model.state.manifest) else {
       return false
     }
-    // Until the first plan says which entries are needed, the loss of the oldest segments does not show.
-    if model.state.topics.neededFrom.rawValue == 0, replica.log.start.nextIndex.rawValue > 1 { return true }
     if replica.mayLack {
       replica.mayLack = replica.log.merged.files.count { (try? replica.log.merged.verify($0)) == nil } > 0
     }
@@ -264,7 +269,7 @@ extension MergeSimulation {
           try doChores(of: replica)
         }
         // Only a merge makes such a replica sound again.
-        if replicas.indices.contains(where: hasLostSegments) { try lead(isHindered: false) }
+        if replicas.contains(where: hasGap) { try lead(isHindered: false) }
         if replicas.count(where: isSound) == replicas.count, try !lead(isHindered: false) { break }
       }
     }
