@@ -108,6 +108,11 @@ start_cluster() {
       ;;
   esac
   eval "$cluster_access"
+  # Kind only waits for the node. CoreDNS is ready once Services work too, which the operator needs from its start.
+  if [ "$cluster" = kind ]; then
+    kubectl -n kube-system rollout status deployment/coredns --timeout=120s ||
+      die "the DNS of Kind's cluster $KIND_NAME is not ready: delete the cluster with 'make stop', and try again"
+  fi
 }
 
 stop_cluster() {
