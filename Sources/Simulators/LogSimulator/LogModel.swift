@@ -149,7 +149,11 @@ package struct LogModel: Sendable {
   package mutating func reopen(_ log: Log) -> String? {
     let (found, end, metadata) = (log.start, log.acceptedEnd, log.metadata)
     if case .append(let added) = change { add(added) }
-    if case .reset(let history) = change, found == end, found == Self.end(of: history) { reset(behind: history) }
+    if case .reset(let history) = change, found == end, found == Self.end(of: history) {
+      // The old log may have started at the same place. Then only the state tells which of the two this is.
+      let isOld = ends.contains(found) && ReferenceState(of: history).difference(from: log.derivedState) != nil
+      if !isOld { reset(behind: history) }
+    }
     let least = if case .cut(let count) = change { min(leastCount, count) } else { leastCount }
     let count = Int(end.nextIndex.rawValue) - 1
     guard count >= least, count <= batches.count else {
