@@ -93,6 +93,19 @@ struct LostSegmentTests {
     }
   }
 
+  @Test func `Missing records of other topics count as lost before the first plan, whatever the policy`() throws {
+    try RetentionLab(.newest, nodes: 1).use { lab in
+      _ = try lab.leader()
+      let unplanned = try #require(lab.state)
+      try #require(unplanned.topics.neededFrom == LogIndex(0))
+      _ = try loseSegments(of: [0], in: lab)
+      let log = try #require(lab.cluster.nodes[0].server?.log)
+      let later = Ages(at: log.derivedState.maximumAppendTime.advanced(by: .seconds(100)))
+      let expiring = RetentionPolicy(maximumAge: .seconds(1))
+      #expect(try log.lacksRetainedRecords(of: unplanned, keptBy: expiring, ages: later))
+    }
+  }
+
   @Test(arguments: [false, true])
   func `A leader keeps the topic log for a voter that is down, and names it`(createsTopic: Bool) throws {
     try RetentionLab(.newest).use { lab in
