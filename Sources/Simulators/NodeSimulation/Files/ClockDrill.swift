@@ -18,6 +18,7 @@ struct ClockDrill {
     try await technician.hold()
     let partition = try await technician.createTopic("timed", retentionMilliseconds: 1).partition
     try await technician.produce(records: 20, bytes: TierDrill.recordBytes, to: partition)
+    let earlierError = odd.clockError
     odd.clockError = .hours(2)
     cluster.end(odd, .kill)
     try await technician.wait {
@@ -32,7 +33,12 @@ struct ClockDrill {
       cluster.recorder.fail("one clock deletes nothing", "held records are gone")
     }
     try await technician.wait {
-      let blamed = cluster.nodes.filter { $0.nodeStatus?.clockProblem != nil }.map(\.name)
+      let blamed = cluster.nodes.filter { node in
+        guard let problem = node.nodeStatus?.clockProblem else { return false }
+        // If the member has led with a wrong clock before, its successor rightly reports a step of the log's time.
+        let step = earlierError > .zero ? "the time has gone back" : "the time has jumped ahead"
+        return node === odd || earlierError == .zero || !problem.hasPrefix(step)
+      }.map(\.name)
       return blamed == [odd.name] ? nil : "status blames the clocks of \(blamed)"
     }
     cluster.recorder.cover("a member with a wrong clock leads during a hold")
