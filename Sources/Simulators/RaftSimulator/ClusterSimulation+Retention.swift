@@ -1,3 +1,4 @@
+import Basics
 import LogFormat
 import Raft
 import ReplicatedState
@@ -37,6 +38,7 @@ extension ClusterSimulation {
     // voters is no quorum. The same holds for a membership change that only the longest log has.
     if newest.configuration.voters.count.isMultiple(of: 2) || hasDeadVoters
       || oracle.highestConfiguration > newest.index.rawValue || lacksSpaceForLostEntries(in: newest.configuration)
+      || awaitsLongerLog(in: newest.configuration, since: healedAt)
     {
       readableSince = now
     }
@@ -47,5 +49,11 @@ extension ClusterSimulation {
     guard coverage[.readsExcused] == 0 else { return }
     note("== no read is answered, which the stated limit for full disks excuses")
     coverage.hit(.readsExcused)
+  }
+
+  /// After a loss of power, a full voter may be unable to take a longer log, and must wait before it leads without it.
+  private func awaitsLongerLog(in configuration: Configuration, since start: VirtualTime) -> Bool {
+    now < start + 2 * plan.settings.absentMemberTimeout.nanoseconds
+      && nodes.contains { configuration.isVoter($0.peer) && $0.lacksSpace && $0.storage.isTailUnverified }
   }
 }
