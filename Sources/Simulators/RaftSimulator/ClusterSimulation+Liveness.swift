@@ -94,12 +94,13 @@ extension ClusterSimulation {
 
   /// Whether progress has to wait for disk space. Half of an even number of voters is no quorum: if one voter is full
   /// and the other half has more of the log, nothing can be committed, not even a removal, until somebody frees space.
-  /// The same holds if one voter is gone for good, or down until the end. The configuration in force counts, committed
-  /// or not.
+  /// The same holds if one voter is gone for good, is down until the end, or has no space for entries that it lost. The
+  /// configuration in force counts, committed or not.
   private var waitsForSpace: Bool {
-    (nodes.map(\.configuration) + [oracle.configuration]).compactMap(\.?.configuration.voters).contains { voters in
+    (nodes.map(\.configuration) + [oracle.configuration]).compactMap(\.?.configuration).contains { members in
+      let voters = members.voters
       let isOneShort =
-        voters.count.isMultiple(of: 2) || hasDeadVoters
+        voters.count.isMultiple(of: 2) || hasDeadVoters || lacksSpaceForLostEntries(in: members)
         || voters.contains { !nodes[SimulatedNode.slot(of: $0.id)].isRunning }
       return isOneShort && nodes.contains { $0.lacksSpace && voters.contains($0.peer) }
     }
