@@ -21,10 +21,12 @@ package struct ClusterVersion: RawRepresentable, Comparable, Hashable, Sendable,
   /// Schemas, queue locks in the log, learners that followers feed, the proof of an archive's history, and large
   /// manifests.
   package static let version5 = ClusterVersion(rawValue: 5)
+  /// Merges that keep a batch's codec and remove finished jobs anywhere, and fields for the notes of queues.
+  package static let version6 = ClusterVersion(rawValue: 6)
   /// The newest whose format is final. Only tests let a node go beyond it.
   package static let released = version5
   /// The newest that this program can read.
-  package static let newest = version5
+  package static let newest = version6
 
   package var description: String { String(rawValue) }
 

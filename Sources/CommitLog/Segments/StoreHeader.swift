@@ -108,10 +108,13 @@ enum StoreFormat: UInt8, Comparable, Sendable {
   case queues = 4
   /// Those, and the checkpoint of version 5. An earlier release would take it for damaged.
   case largeManifest = 5
+  /// Those, and the merges and queues of version 6. An earlier release would skip their entries.
+  case keptCodecs = 6
 
   init(_ version: ClusterVersion) {
     self =
       switch version {
+      case Feature.keptCodecs.version...: .keptCodecs
       case Feature.largeManifest.version...: .largeManifest
       case Feature.queues.version...: .queues
       case Feature.checkpointSections.version...: .sections

@@ -76,6 +76,10 @@ extension DerivedState {
     return kept
   }
 
+  /// The offsets whose records a merge may remove as finished jobs, wherever they lie. The ranges of a partition ascend,
+  /// do not touch, and end after its start. They may cover markers and records that are gone already.
+  package var removableJobs: [PartitionNumber: [Range<Offset>]] { [:] }
+
   /// The offsets of ``firstKeptJobs``.
   package var finishedOffsets: [PartitionNumber: Offset] { firstKeptJobs.mapValues(\.offset) }
 
