@@ -165,23 +165,35 @@ def test_queues_go_on_from_a_log_of_version_4_from_its_archive_and_from_a_new_ba
         check(site)
 
 
-def write(site, folder, fill=fill):
+def backups(s3):
     # Only writing needs it, and it takes long to load.
     import boto3
 
+    return boto3.resource("s3", "us-east-1", endpoint_url=s3["AWS_ENDPOINT_URL"], aws_access_key_id=s3["AWS_ACCESS_KEY_ID"],
+                          aws_secret_access_key=s3["AWS_SECRET_ACCESS_KEY"]).Bucket("backups")
+
+
+def keys(s3, containing):
+    return [item.key for item in backups(s3).objects.all() if containing in item.key]
+
+
+def write(site, folder, fill=fill):
     s3 = start_s3(site)
     server = Server(site, folder / "killed", "logs", s3)
     fill(server)
-    bucket = boto3.resource("s3", "us-east-1", endpoint_url=s3["AWS_ENDPOINT_URL"], aws_access_key_id=s3["AWS_ACCESS_KEY_ID"],
-                            aws_secret_access_key=s3["AWS_SECRET_ACCESS_KEY"]).Bucket("backups")
+    freeze(server, s3, folder)
+
+
+def freeze(server, s3, folder):
+    """Kills the server, whose data is in `folder`/killed, once its archive is complete. Copies that to `folder`/bucket."""
     microseconds = time.time() * 1e6
     eventually("the archive has everything", lambda: any(
-        "/entries/" in item.key and int(item.key.rpartition("-")[2]) > microseconds for item in bucket.objects.all()), every=0.5)
+        int(key.rpartition("-")[2]) > microseconds for key in keys(s3, "/entries/")), every=0.5)
     server.kill()
     for pattern in "lock", "gossip-peers", "*.new":
         for file in folder.glob(f"killed/{pattern}"):
             file.unlink()
-    for item in bucket.objects.all():
+    for item in backups(s3).objects.all():
         file = folder / "bucket" / item.key
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(item.get()["Body"].read())
