@@ -17,7 +17,7 @@ enum Benchmarks {
     EarlierReleaseBenchmark.self,
     ColdReadBenchmark.self, ManifestBenchmark.self, AgedBenchmark.self,
     IOThreadsBenchmark.self, MergeBenchmark.self, ScrapeBenchmark.self, LargeStateBenchmark.self,
-    MirrorBenchmark.self, SteadyBenchmark.self, NetworkBenchmark.self, VolumeBenchmark.self,
+    MirrorBenchmark.self, SteadyBenchmark.self, NetworkBenchmark.self, VolumeBenchmark.self, CompactionBenchmark.self,
   ]
 
   static func main() async throws {
