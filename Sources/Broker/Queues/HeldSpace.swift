@@ -50,8 +50,8 @@ package struct HeldSpace: Sendable {
       return "\(subject) has skipped records from offset \(offset): "
         + "delete them with \(trim(before: end)), or reset the queue, which also repeats all later jobs"
     case .notSentBack:
-      return "\(subject) has not sent back the letter at offset \(offset): "
-        + "redrive the letter's own queue, or delete it with \(trim(before: offset.advanced(by: 1)))"
+      return "no redrive has sent back the dead letter at offset \(offset): "
+        + "redrive its queue as a user who may trim this topic, or delete it with \(trim(before: offset.advanced(by: 1)))"
     case .unreviewed: return "the leader has yet to read the dead letters of \(subject): see its log"
     case .mayNotDelete:
       return "\(subject) may not delete there: "

@@ -47,7 +47,7 @@ extension QueueCoordinator {
     let mayTrim =
       settings.hasFixedTopics && !topic.settings.takesDeadLetters
       || catalog.gate.allows(.deleteRecords, on: topic.name.rawValue, to: creator)
-    return settings.authority(in: topic.settings, isNamed: settings.hasFixedTopics, mayTrim: mayTrim)
+    return settings.authority(in: topic.settings, mayTrim: mayTrim)
   }
 
   /// Returns the topics in which a queue has started, with deleted ones and without `log`.

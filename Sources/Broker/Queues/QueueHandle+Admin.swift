@@ -60,9 +60,7 @@ extension QueueHandle {
     // A new owner, such as a resource that adopts the queue, sets it up in its topics as a creator does.
     let isAdopted = !onlyValidates && edits[GroupSetting.owner.rawValue].flatMap(\.self) != nil
     let group = isAdopted ? coordinator.stored(name) : nil
-    let topics =
-      group.map(coordinator.topics)?.filter { $0.deletedAt == nil && !$0.settings.takesDeadLetters }.map(
-        \.name.rawValue) ?? []
+    let topics = group.map(coordinator.topics)?.filter { $0.deletedAt == nil }.map(\.name.rawValue) ?? []
     submit(auditing: onlyValidates ? nil : "change settings of group \(name)", naming: topics, completion) {
       () throws(BrokerError) in
       let new = try edited(edits)

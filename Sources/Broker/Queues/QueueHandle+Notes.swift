@@ -21,17 +21,12 @@ extension QueueHandle {
     var notes = coordinator.notes(of: name)
     let settings = GroupSettings(stored)
     let joined = table.names(of: started).map(\.topic.rawValue).filter(isNew(topic:))
-    for (names, isNamed) in [(joined, false), (named, true)] {
-      for topic in names.compactMap(queues.catalog.lookUp) where topic.name != .log {
-        let authority = settings.authority(
-          in: topic.settings, isNamed: isNamed,
-          mayTrim: gate.allows(.deleteRecords, on: topic.name.rawValue, to: caller))
-        // Workers often repeat the creation when they start, which must not take the authority away.
-        // A redrive's queue has also passed other queues' letters, so it must never get a wider one.
-        if !isNamed || notes.authorities[topic.partitions[0]] ?? .nothing == .nothing {
-          notes.authorities[topic.partitions[0]] = authority
-        }
-      }
+    for topic in joined.compactMap(queues.catalog.lookUp) { notes.authorities[topic.partitions[0]] = nil }
+    // Workers often repeat the creation when they start, which must not change an authority that the queue has.
+    for topic in (joined + named).compactMap(queues.catalog.lookUp)
+    where topic.name != .log && notes.authorities[topic.partitions[0]] ?? .nothing == .nothing {
+      notes.authorities[topic.partitions[0]] = settings.authority(
+        in: topic.settings, mayTrim: gate.allows(.deleteRecords, on: topic.name.rawValue, to: caller))
     }
     let former = self.settings.deadLetterTopic
     if former != settings.deadLetterTopic,
@@ -80,10 +75,11 @@ extension QueueHandle {
 }
 
 extension GroupSettings {
-  /// Subscribing to dead letters is a way to look at them, so it never lets a queue delete them.
-  func authority(in topic: TopicSettings, isNamed: Bool, mayTrim: Bool) -> QueueNotes.Authority {
-    guard mayTrim, isNamed || !topic.takesDeadLetters else { return .nothing }
-    return self[.owner] == Self.redriveOwner ? .sentLetters : .finishedJobs
+  /// Retention ignores an authority for jobs in a dead-letter topic, but a leader of release 0.5.0 would follow it.
+  func authority(in topic: TopicSettings, mayTrim: Bool) -> QueueNotes.Authority {
+    guard mayTrim else { return .nothing }
+    if self[.owner] == Self.redriveOwner { return .sentLetters }
+    return topic.takesDeadLetters ? .nothing : .finishedJobs
   }
 }
 

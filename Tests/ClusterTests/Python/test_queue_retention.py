@@ -119,6 +119,22 @@ class Retention(Case):
         self.assert_starts({queue.name: 4 for queue in queues} | {f"{queue.name}.dead": 2 for queue in queues})
         self.assertEqual(other.receive(), [])
 
+    def test_a_queue_on_dead_letters_deletes_none_and_keeps_those_that_it_has_not_finished(self):
+        queue = self.create(self.filled(10))
+        later = self.topic()
+        early = self.create(later)
+        self.node.logctl("topics", "alter", later, "--config=errors.deadletterqueue.group.enable=true")
+        other = self.create(self.filled(1), "--dead-letter-topic", later)
+        notifier = self.create("notify", f"--topic={queue.name}.dead")
+        self.reject(queue, queue.take(10))
+        self.reject(other, other.take())
+        notifier.settle(notifier.take(9))
+        early.settle(early.take())
+        self.assert_starts({queue.name: 0, f"{queue.name}.dead": 0, later: 0})
+        self.node.logctl("queues", "redrive", queue.name)
+        queue.settle(queue.take(10))
+        self.assert_starts({queue.name: 10, f"{queue.name}.dead": 9})
+
     def test_a_redrive_deletes_no_letter_of_another_queue(self):
         first, second = (self.create(self.filled(2), "--dead-letter-topic=shared") for _ in range(2))
         for queue in first, second, first:

@@ -10,7 +10,7 @@ package struct KeptJob: Hashable, Sendable {
     case unread(group: String)
     /// No queue has finished the record, and this one has passed over the records up to `end`.
     case skipped(queue: String, end: Offset)
-    /// The record is a letter that this queue of a redrive has passed without sending it back.
+    /// The record is a dead letter that no redrive has sent back, though this queue may have passed it.
     case notSentBack(queue: String)
     /// The leader has yet to read the queue's dead letters, or to write its first notes.
     case unreviewed(queue: String)
@@ -41,6 +41,7 @@ extension DerivedState {
     func followingTopics(of numbers: some Sequence<PartitionNumber>) -> [Topic.Partitions] {
       Set(numbers.compactMap { following[$0]?[0] }).compactMap { following[$0] }
     }
+    let letterTopics = letterTopics
     var positions: [PartitionNumber: [QueuePosition]] = [:]
     for (name, group) in queues.groups {
       let followed = followingTopics(of: group.partitions.keys)
@@ -49,7 +50,8 @@ extension DerivedState {
         for number in partitions {
           let position = QueuePosition(
             queue: name.text, progress: group.partitions[number] ?? QueueProgress(start: Offset(0)),
-            authority: notes.authorities[partitions[0]], note: notes[number])
+            authority: notes.authorities[partitions[0]], note: notes[number],
+            isInLetterTopic: letterTopics.contains(partitions[0]))
           positions[number, default: []].append(position)
         }
       }
@@ -76,6 +78,22 @@ extension DerivedState {
     return kept
   }
 
+  /// The first partitions of the topics that may have dead letters. A topic's own setting can be taken away while
+  /// a queue can still redrive from it.
+  private var letterTopics: Set<PartitionNumber> {
+    var names = Set<String>()
+    var found = Set<PartitionNumber>()
+    for (_, group) in queues.groups where group.isQueue {
+      if let name = group.settings[QueueTable.deadLetterTopicSetting] { names.insert(name) }
+      found.formUnion(QueueNotes(group.settings).letterTopics)
+    }
+    for topic in topics.topicsByName + topics.deletedTopics
+    where topic.settings.takesDeadLetters || names.contains(topic.name.rawValue) {
+      found.insert(topic.partitions[0])
+    }
+    return found
+  }
+
   /// The offsets whose records a merge may remove as finished jobs, wherever they lie. The ranges of a partition ascend,
   /// do not touch, and end after its start. They may cover markers and records that are gone already.
   package var removableJobs: [PartitionNumber: [Range<Offset>]] { [:] }
@@ -100,6 +118,7 @@ private struct QueuePosition {
   var progress: QueueProgress
   var authority: QueueNotes.Authority?
   var note: QueueNotes.Partition
+  var isInLetterTopic: Bool
 
   /// The records that the queue may still deliver.
   var needs: [KeptJob] {
@@ -113,6 +132,7 @@ private struct QueuePosition {
 
   /// Returns the first record from `offset` on that may not be deleted on this queue's word.
   func endOfFinished(from offset: Offset) -> KeptJob {
+    if isInLetterTopic, authority != .sentLetters { return KeptJob(offset, .notSentBack(queue: queue)) }
     switch authority {
     case nil: return KeptJob(offset, .unreviewed(queue: queue))
     case .nothing: return KeptJob(offset, .mayNotDelete(queue: queue))

@@ -4,6 +4,8 @@ package import LogFormat
 package struct QueueTable: Hashable, Sendable {
   /// Every entry with acknowledgements repeats the name.
   package static let maximumNameBytes = 255
+  /// Retention reads this one of the clients' settings, to know which topics have dead letters.
+  static let deadLetterTopicSetting = "errors.deadletterqueue.topic.name"
 
   package struct Group: Hashable, Sendable {
     /// False for a name that only has settings, such as that of a consumer group.

@@ -33,7 +33,8 @@ extension RetentionRun {
   /// Makes the calls of `logctl queues create`, or of `alter --add-topic` if the queue exists.
   func createQueue(on topic: Int) throws {
     let user = anyUser()
-    let name = user == .reader ? "reader-queue" : pick(["p", "q"])
+    let names = model.contents.topics[topic].rules.takesDeadLetters ? ["notify", "notify", "p"] : ["p", "q"]
+    let name = user == .reader ? "reader-queue" : pick(names)
     var written: [String: String] = [:]
     if model.contents.queues[name] == nil {
       written = settings(RetentionChoices.groupSettings)
@@ -85,9 +86,7 @@ extension RetentionRun {
     if model.contents.queues[name] == nil {
       model.contents.queues[name] = ModelQueue(settings: [:], wasMadeByConsumer: true)
     }
-    // Reading dead letters never deletes them.
-    let takesLetters = model.contents.topics[topic].rules.written["errors.deadletterqueue.group.enable"] == "true"
-    model.add(topic: topic, to: name, mayTrim: user.mayTrim && !takesLetters)
+    model.add(topic: topic, to: name, mayTrim: user.mayTrim)
     for part in delivery.parts {
       for range in part.ranges {
         let place = RecordPlace(

@@ -91,9 +91,9 @@ package final class RetentionRun {
     case .deleteTopic: try anyTopic().map(deleteTopic)
     case .undeleteTopic: try dice.pick(model.topics(.deleted)).map(undeleteTopic)
     case .purgeTopic: try (dice.pick(model.topics(.deleted)) ?? anyTopic()).map(purgeTopic)
-    case .createQueue: try anyTopic().map(createQueue)
+    case .createQueue: try anyTopicForQueue().map(createQueue)
     case .configureQueue: try anyQueue().map(configureQueue)
-    case .subscribe: try anyTopic().map(subscribe)
+    case .subscribe: try anyTopicForQueue().map(subscribe)
     case .work: try anyQueue().map(work)
     case .respond: try respondToHeldJobs()
     case .drain: try anyQueue().map(drain)
@@ -216,6 +216,12 @@ package final class RetentionRun {
   }
 
   func anyTopic() -> Int? { dice.pick(model.topics(.live).filter { $0 != RetentionModel.logTopic }) }
+
+  /// Some seeds prefer dead-letter topics, as a user does who feeds a notifier from them.
+  private func anyTopicForQueue() -> Int? {
+    let letterTopics = model.topics(.live).filter { model.contents.topics[$0].rules.takesDeadLetters }
+    return !letterTopics.isEmpty && likes("queues on dead letters") ? pick(letterTopics) : anyTopic()
+  }
 
   /// Prefers the queues that somebody has set up.
   private func anyQueue() -> String? {

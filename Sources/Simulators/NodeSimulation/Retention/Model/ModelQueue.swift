@@ -58,8 +58,9 @@ struct ModelQueue {
   static let deadLetterSetting = "errors.deadletterqueue.topic.name"
 
   var settings: [String: String]
-  /// The topics, and for each whether a user who may trim it has added it.
+  /// The topics, and for each whether a user who may trim it has added it while it took no dead letters.
   var topics: [Int: Bool] = [:]
+  var formerDeadLetterTopics: Set<String> = []
   var wasMadeByConsumer = false
   /// It was reset or purged. All jobs between two skips may count as skipped.
   var hasSkipped = false

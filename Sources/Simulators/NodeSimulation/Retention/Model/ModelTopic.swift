@@ -61,6 +61,7 @@ struct TopicRules {
   let deletes: Bool
   let compacts: Bool
   let followsQueues: Bool
+  let takesDeadLetters: Bool
   let minimumLag: Duration
   let maximumLag: Duration
   let tombstoneAge: Duration
@@ -74,6 +75,7 @@ struct TopicRules {
     deletes = written["cleanup.policy"] != "compact"
     compacts = written["cleanup.policy"]?.hasPrefix("compact") == true
     followsQueues = written["proglog.retention.follow.queues"] == "true"
+    takesDeadLetters = written["errors.deadletterqueue.group.enable"] == "true"
     minimumLag = time("min.compaction.lag.ms") ?? .zero
     maximumLag = time("max.compaction.lag.ms") ?? .days(7)
     tombstoneAge = time("delete.retention.ms") ?? .days(1)

@@ -57,6 +57,22 @@ extension RetentionModel {
     }
   }
 
+  /// A letter becomes an ordinary record once its topic takes no letters, and its queue no longer names that topic.
+  func isLetter(_ place: RecordPlace) -> Bool {
+    guard let origin = self[place].content.origin else { return false }
+    let topic = contents.topics[place.topic]
+    return topic.rules.takesDeadLetters || contents.queues[origin.queue]?.deadLetterTopic == topic.name
+  }
+
+  /// The server goes by the topic, and so may keep ordinary records that lie among letters.
+  func mayHoldLetters(_ index: Int) -> Bool {
+    let topic = contents.topics[index]
+    return topic.rules.takesDeadLetters || topic.wasRedriven
+      || contents.queues.values.contains {
+        $0.deadLetterTopic == topic.name || $0.formerDeadLetterTopics.contains(topic.name)
+      }
+  }
+
   /// Whether a job has a letter that its queue's next redrive would send back, which needs the record.
   func awaitsRedrive(_ place: RecordPlace) -> Bool {
     contents.queues.contains { name, queue in
@@ -72,7 +88,7 @@ extension RetentionModel {
   /// Whether a topic has had dead letters, and a dead-letter topic is deleted but may come back. Its letters cannot be read
   /// meanwhile, so the server cannot tell which jobs they need.
   func mayAwaitDeletedLetters(_ topic: Int) -> Bool {
-    topics(.deleted).contains { contents.topics[$0].rules.written["errors.deadletterqueue.group.enable"] == "true" }
+    topics(.deleted).contains { contents.topics[$0].rules.takesDeadLetters }
       && contents.topics.contains { $0.partitions.joined().contains { $0.job?.topic == topic } }
   }
 

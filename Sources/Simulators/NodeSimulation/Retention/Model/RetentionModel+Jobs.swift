@@ -23,7 +23,8 @@ extension RetentionModel {
       let state: ModelJob.State = queue.startsAtEarliest ? .open : queue.startsAtAge ? .uncertain : .skipped
       for place in places(in: topic) { queue.jobs[place] = ModelJob(state: state) }
     }
-    queue.topics[topic] = queue.topics[topic] == true || mayTrim
+    let mayDelete = mayTrim && !contents.topics[topic].rules.takesDeadLetters
+    queue.topics[topic] = queue.topics[topic] == true || mayDelete
     contents.queues[name] = queue
   }
 
@@ -37,6 +38,7 @@ extension RetentionModel {
   mutating func configure(queue name: String, _ edits: [String: String?]) {
     guard var queue = contents.queues[name] else { return }
     queue.hadTimeHeader = queue.hasTimeHeader || queue.hadTimeHeader
+    if let former = queue.deadLetterTopic { queue.formerDeadLetterTopics.insert(former) }
     queue.settings = queue.settings.applying(edits)
     // The backoff of a running job may go by the old settings or by the new ones.
     for (place, job) in queue.jobs {
@@ -176,12 +178,13 @@ extension RetentionModel {
 
   // MARK: Verdicts
 
-  /// Skipped is not finished, and only a queue of a user who may trim the topic lets a record go.
+  /// Skipped is not finished, and only a queue of a user who may trim the topic lets a record go. Only a redrive
+  /// finishes a dead letter.
   func mayBeFinished(_ place: RecordPlace) -> Bool {
     let queues = contents.queues.values
     let isFinished =
       self[place].wasSentBack && contents.topics[place.topic].wasRedrivenByOwner
-      || queues.contains { $0.topics[place.topic] == true && $0.jobs[place]?.mayHaveEnded == true }
+      || !isLetter(place) && queues.contains { $0.topics[place.topic] == true && $0.jobs[place]?.mayHaveEnded == true }
     return isFinished && !queues.contains { $0.jobs[place]?.isSurelyUnfinished == true } && !awaitsRedrive(place)
       && !groups(yetToRead: place).contains { $0.grounds == nil }
   }
@@ -192,7 +195,7 @@ extension RetentionModel {
 
   func isSurelyFinished(_ place: RecordPlace) -> Bool {
     let queues = contents.queues.values.filter { $0.topics[place.topic] != nil }
-    return !queues.isEmpty && !contents.topics[place.topic].wasRedriven && groups(yetToRead: place).isEmpty
+    return !queues.isEmpty && !mayHoldLetters(place.topic) && groups(yetToRead: place).isEmpty
       && !mayAwaitDeletedLetters(place.topic)
       && queues.allSatisfy { queue in
         queue.topics[place.topic] == true && !queue.hasSkipped
