@@ -65,12 +65,13 @@ struct Redrive: Sendable {
       .lockDuration: "\(Self.lockMilliseconds)",
     ]
     try await withProgress { (queue, done: @escaping (Result<Void, BrokerError>) -> Void) in
-      if queue.exists, queue.settings[.owner] != GroupSettings.redriveOwner {
+      let isSetUp = queue.exists && queue.settings[.owner] == GroupSettings.redriveOwner
+      if queue.exists, !isSetUp, !queue.isUnusedCopy(on: topic) {
         throw BrokerError.invalid(
           "queue \(queue.name) was not made by a redrive, which needs the name for its progress")
       }
       try queue.gate.permit(.readTopic, on: topic, to: caller)
-      guard !queue.exists || queue.isNew(topic: topic) || queue.canAuthorize(in: topic) else {
+      guard !isSetUp || queue.isNew(topic: topic) || queue.canAuthorize(in: topic) else {
         return done(.success(()))
       }
       let edits = Dictionary(uniqueKeysWithValues: settings.map { ($0.key.rawValue, $0.value) })
@@ -80,6 +81,13 @@ struct Redrive: Sendable {
 }
 
 extension QueueHandle {
+  /// Whether a mirror has made this queue on the topic alone, and nobody has used it since. A mirror copies the progress of
+  /// the source's redrives without the settings that mark it.
+  fileprivate func isUnusedCopy(on topic: String) -> Bool {
+    settings[.owner].isEmpty && topics.map(\.name.rawValue) == [topic]
+      && coordinator.stored(name)?.partitions.values.allSatisfy(\.isCopied) == true
+  }
+
   /// Gives the cursor an end in each partition that the caller may read, and in no other.
   fileprivate func completing(_ given: RedriveCursor) -> RedriveCursor {
     var cursor = given
