@@ -49,6 +49,7 @@ package struct MethodPermissions: Sendable {
           "ListTopics": .topic, "CreateTopic": .topic, "AlterTopic": .topic, "DeleteTopic": .topic,
           "ListDeletedTopics": .topic, "UndeleteTopic": .topic, "PurgeTopic": .topic, "ForwardKafkaRequest": .topic,
           "SetTopicConfig": .topic, "ResetTopicConfig": .topic, "DescribeTopicConfig": .topic, "DeleteRecords": .topic,
+          "ExplainRetention": .topic,
         ])
       + methods(
         of: "proglog.admin.v1.Groups",

@@ -75,6 +75,7 @@ struct PageServer {
     self.post("records", in: page, self.search.step)
     self.post("export", in: page, self.export.piece)
     self.post("settings", in: page, self.topics.settings)
+    self.post("removal", in: page, self.topics.removal)
     self.post("preview-settings", in: page, self.changes.preview)
     self.post("check-access", in: page, self.access.check)
     self.post("mirror", in: page, self.mirrors.detail)

@@ -28,6 +28,7 @@ struct TopicsSource: Sendable {
     let owner: String?
     /// The mirror that alone may write to it.
     let mirror: String?
+    let followsQueues: Bool
   }
 
   struct Deleted: Encodable, Sendable {
@@ -104,6 +105,11 @@ struct TopicsSource: Sendable {
     try await self.leader { try await $0.settings(ofTopic: question.name, at: $1) } ?? []
   }
 
+  /// The list is empty with servers of an earlier release.
+  @Sendable func removal(_ question: Question) async throws -> [TopicRemoval] {
+    try await self.leader { try await $0.removal(inTopic: question.name, at: $1) }.map { [$0] } ?? []
+  }
+
   func deleted() async throws -> [Deleted] {
     try await self.leader { try await $0.deletedTopics(at: $1) }.map {
       Deleted(
@@ -155,6 +161,7 @@ extension TopicsSource.Summary {
       cleanup: topic.cleanup.policy.rawValue, retentionMilliseconds: topic.retention.age?.wholeMilliseconds,
       retentionBytes: topic.retention.bytes, minimumLagMilliseconds: topic.cleanup.minimumLag?.wholeMilliseconds,
       maximumLagMilliseconds: topic.cleanup.maximumLag?.wholeMilliseconds,
-      tombstoneMilliseconds: topic.cleanup.tombstoneAge?.wholeMilliseconds, owner: topic.owner, mirror: topic.mirror)
+      tombstoneMilliseconds: topic.cleanup.tombstoneAge?.wholeMilliseconds, owner: topic.owner, mirror: topic.mirror,
+      followsQueues: topic.config?["proglog.retention.follow.queues"] == "true")
   }
 }

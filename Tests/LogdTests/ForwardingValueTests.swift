@@ -101,7 +101,8 @@ import Transport
   @Test func `Every method is forwarded, or known to be any member's`() {
     let local: Set<Substring> = [
       "Consume", "ConsumeStream", "FindOffset", "GetServers", "GetStatus", "Bootstrap", "Join", "Recover", "GetLimits",
-      "OverrideFile", "ListTopics", "ListDeletedTopics", "DescribeTopicConfig", "ForwardKafkaRequest", "ListAcls",
+      "OverrideFile", "ListTopics", "ListDeletedTopics", "DescribeTopicConfig", "ExplainRetention",
+      "ForwardKafkaRequest", "ListAcls",
       "ListUsers", "ListQuotas", "CheckAccess", "GetFiles", "ReadFile", "VerifyFile", "VerifyEntries", "ReadLog",
       "ExchangeRetentionNote", "Check", "Watch", "ServerReflectionInfo", "Get", "Relay",
     ]

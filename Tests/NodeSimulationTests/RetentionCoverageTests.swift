@@ -94,7 +94,7 @@ struct RetentionCoverageTests {
         "It only reads": """
         ListTopics DescribeTopicConfig ListDeletedTopics GetStatus GetLimits Get ListGroups ListAssignments
         DescribeMirror ListOpenTransactions ListAcls ListUsers ListQuotas CheckAccess ListQueues DescribeQueue ListJobs
-        GetGroupSettings
+        GetGroupSettings ExplainRetention
         """,
         "Members call it on each other": """
         ForwardKafkaRequest Relay Join GetFiles ReadFile VerifyFile VerifyEntries ReadLog ExchangeRetentionNote

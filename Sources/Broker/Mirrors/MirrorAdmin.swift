@@ -116,6 +116,8 @@ package final class MirrorAdmin: Sendable {
         try TopicConfigs.keep(key, as: value, in: &settings)
       }
     } catch { return completion(.failure(.mirror(.invalid("\(error)")))) }
+    // The copy has had no retention of its own. The jobs that the source has finished count as skipped here, and stay.
+    settings = settings.succeeding(nil)
     let request = MirrorRequest.declare(
       name, partitions: partitions, settings, source, unusedID: log.environment.randomTopicID())
     confirm(for: caller) { [self, settings] refusal in

@@ -35,6 +35,7 @@ package struct HeldSpace: Sendable {
   }
 
   private func cause(namingGroups: Bool) -> String {
+    if jobs.isKeptForever { return RetentionExplanation.unlimitedAge(of: name.topic) }
     let subject = "queue \(queue.debugDescription)"
     let offset = jobs.first.offset
     switch jobs.first.reason {

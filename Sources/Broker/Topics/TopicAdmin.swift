@@ -102,7 +102,7 @@ package final class TopicAdmin: Sendable {
     do throws(BrokerError) { if let table = log.latestTopics { try operation.checkLimits(in: table, gate) } } catch {
       return finish(operation.text, caller, error, completion)
     }
-    log.submit(.topic(operation.change)) { [self] result in
+    log.submit(.topic(log.latestTopics.map(operation.change(after:)) ?? operation.change)) { [self] result in
       switch result {
       case .success: finish(operation.text, caller, nil, completion)
       case .failure(let failure):

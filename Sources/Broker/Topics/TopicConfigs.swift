@@ -34,7 +34,7 @@ package enum TopicConfigs {
       throw Refusal(description: error.description)
     }
     switch config {
-    case .age(let time): settings.retentionMilliseconds = time
+    case .age(let time): settings.configuredAgeMilliseconds = time
     case .bytes(let size): settings.retentionBytes = size
     case .minimumLag(let time): settings.minimumLagMilliseconds = time
     case .maximumLag(let time): settings.maximumLagMilliseconds = time
@@ -55,7 +55,7 @@ package enum TopicConfigs {
     }
     let entries = [
       retention(
-        Name.age, own: settings.retentionMilliseconds,
+        Name.age, own: settings.configuredAgeMilliseconds,
         inherited: settings.cleanup == .compact || settings.followsQueues ? nil : cluster.milliseconds),
       retention(
         Name.bytes, own: settings.retentionBytes, inherited: settings.followsCluster ? cluster.maximumBytes : nil),

@@ -37,6 +37,19 @@ package struct TopicOperation: Sendable {
 
   static func deletionText(_ name: TopicName) -> String { "delete topic \(name)" }
 
+  /// Returns the change with ``TopicSettings/succeeding(_:)`` applied to its settings.
+  func change(after table: TopicTable) -> TopicChange {
+    switch change {
+    case .create(let id, let name, let partitions, let settings):
+      .create(
+        id: id, name: name, partitions: partitions, settings: settings.succeeding(table.topic(named: name)?.settings))
+    case .alter(let id, let partitions, let settings?):
+      table.topic(id).map { .alter(id: id, partitions: partitions, settings: settings.succeeding($0.settings)) }
+        ?? change
+    default: change
+    }
+  }
+
   /// Whether the topics and the limits allow it.
   func check(in table: TopicTable, _ gate: Gate) throws(BrokerError) {
     if case .refused(let refusal) = table.verdict(on: change) { throw .topic(refusal) }

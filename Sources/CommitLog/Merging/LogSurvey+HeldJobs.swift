@@ -12,6 +12,8 @@ package struct HeldJobs: Sendable {
   package var state: UnfinishedRange.State?
   /// An estimate, which takes neighboring jobs to be of one size.
   package var bytes: UInt64
+  /// The topic's unlimited age keeps all of them, whatever ``first`` is.
+  package var isKeptForever = false
 }
 
 extension LogSurvey {
@@ -28,9 +30,15 @@ extension LogSurvey {
       guard let first = kept[number], let all = queues[number], let queue = first.reason.queue ?? all.keys.min() else {
         continue
       }
-      let bytes = all.values.map { history.bytes(finishedIn: $0, from: first.offset, now: now) }.max() ?? 0
+      // The history of a mirror's topic has an unlimited age too, but only until the promotion.
+      let isKeptForever = state.topics.topic(of: number)?.settings.keepsFinishedJobsForever == true
+      let start = isKeptForever ? history.start : first.offset
+      let age = isKeptForever ? nil : history.settings.retentionMilliseconds
+      let bytes = all.values.map { history.bytes(finishedIn: $0, from: start, olderThan: age, now: now) }.max() ?? 0
       let state = all[queue]?.unfinished.first(from: first.offset)?.state
-      held.append(HeldJobs(partition: number, first: first, queue: queue, state: state, bytes: bytes))
+      held.append(
+        HeldJobs(
+          partition: number, first: first, queue: queue, state: state, bytes: bytes, isKeptForever: isKeptForever))
     }
     return held.sorted { ($1.bytes, $0.partition) < ($0.bytes, $1.partition) }
   }
@@ -48,9 +56,11 @@ extension KeptJob.Reason {
 }
 
 extension PartitionHistory {
-  /// Leaves out the jobs that the topic's own age keeps, and those in object storage, which need no disk.
-  fileprivate func bytes(finishedIn progress: QueueProgress, from start: Offset, now: Timestamp) -> UInt64 {
-    let youngest = settings.retentionMilliseconds.map { now.advanced(by: .zero - .milliseconds($0)) } ?? .distantFuture
+  /// Leaves out the jobs within `age`, in milliseconds, and those in object storage, which need no disk.
+  fileprivate func bytes(
+    finishedIn progress: QueueProgress, from start: Offset, olderThan age: UInt64?, now: Timestamp
+  ) -> UInt64 {
+    let youngest = age.map { now.advanced(by: .zero - .milliseconds($0)) } ?? .distantFuture
     let first = max(start, storedEnd ?? start)
     guard first < progress.next else { return 0 }
     var bytes = 0.0

@@ -2,6 +2,7 @@ import Broker
 import LogFormat
 import ProgLogAPI
 import RPCServer
+import ReplicaInterface
 import ReplicatedState
 import SwiftProtobuf
 
@@ -22,6 +23,24 @@ extension TopicAdminService {
         let entries = broker.configs(of: settings, in: retention).sorted { $0.name < $1.name }
         return .with { $0.settings = entries.map(message) }
       }
+    }
+  }
+
+  @Sendable func explainRetention(_ request: Proglog_Admin_V1_ExplainRetentionRequest, _ call: RPCCall) {
+    broker.catalog.confirmEnd { unconfirmed in
+      let found: CatalogTopic
+      do throws(RPCStatus) {
+        if let unconfirmed { throw RPCStatus(unconfirmed) }
+        let name = try permittedName(request.name, to: [.seeTopicSettings], call)
+        found =
+          if let known = broker.catalog.lookUp(request.name) { known } else {
+            CatalogTopic(try topic(named: name, for: call.caller))
+          }
+      } catch { return call.finish(error) }
+      let reporter = RetentionReporter(
+        of: found, for: call.caller, broker.catalog, broker.diskUsage, cluster: broker.cluster.nodeStatus,
+        retention: retention)
+      reporter.run { report in answer(call) { Proglog_Admin_V1_ExplainRetentionResponse(report) } }
     }
   }
 
@@ -64,5 +83,19 @@ extension TopicAdminService {
       }
     } catch { throw RPCStatus(.invalidArgument, "\(field): \(error)") }
     admin.perform(.configure(topic, settings), for: call.caller) { answer(call, withAltered: name, after: $0) }
+  }
+}
+
+extension Proglog_Admin_V1_ExplainRetentionResponse {
+  fileprivate init(_ report: RetentionReport) {
+    self.init()
+    removal = report.explanation.removal
+    unusedSettings = report.explanation.unusedSettings
+    guard let record = report.oldest else { return }
+    oldest.partition = UInt32(record.partition)
+    oldest.offset = record.offset.rawValue
+    oldest.timestampMilliseconds = record.milliseconds
+    oldest.reason = record.reason
+    oldest.isPartial = report.isPartial
   }
 }

@@ -38,6 +38,7 @@ package struct TopicAdminService: Sendable {
       unary("ListDeletedTopics", listDeleted), unary("UndeleteTopic", undelete), unary("PurgeTopic", purge),
       unary("SetTopicConfig", configure), unary("ResetTopicConfig", resetConfig),
       unary("DescribeTopicConfig", describeConfig), unary("DeleteRecords", deleteRecords),
+      unary("ExplainRetention", explainRetention),
     ]
   }
 
@@ -241,7 +242,7 @@ extension TopicSettings {
   /// Those that the messages have.
   private static var numbers: [WritableKeyPath<TopicSettings, UInt64?>] {
     [
-      \.retentionMilliseconds, \.retentionBytes, \.minimumLagMilliseconds, \.maximumLagMilliseconds,
+      \.configuredAgeMilliseconds, \.retentionBytes, \.minimumLagMilliseconds, \.maximumLagMilliseconds,
       \.tombstoneMilliseconds,
     ]
   }
@@ -278,13 +279,14 @@ extension Proglog_Admin_V1_Topic {
   /// With nothing but the settings.
   fileprivate init(_ own: TopicSettings) {
     self.init()
-    if let age = own.retentionMilliseconds { settings.retentionMilliseconds = age }
+    if let age = own.configuredAgeMilliseconds { settings.retentionMilliseconds = age }
     if let bytes = own.retentionBytes { settings.retentionBytes = bytes }
     cleanup.policy = .init(rawValue: Int(own.cleanup.rawValue)) ?? .delete
     if let time = own.minimumLagMilliseconds { cleanup.minimumLagMilliseconds = time }
     if let time = own.maximumLagMilliseconds { cleanup.maximumLagMilliseconds = time }
     if let time = own.tombstoneMilliseconds { cleanup.tombstoneMilliseconds = time }
     owner = own.owner ?? ""
+    ignoresUnlimitedAge = own.ignoresUnlimitedAge
   }
 
   /// - Parameter keptBytes: nil: not measured.

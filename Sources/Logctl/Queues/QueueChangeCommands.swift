@@ -11,7 +11,7 @@ struct QueuesCreateCommand: AsyncParsableCommand {
       any number of workers.
 
       Examples:
-        logctl queues create emails --delete-finished
+        logctl queues create emails --delete-finished --dead-letter-age 14d
         logctl queues create shipping --topic orders --key-order --start latest
         logctl queues create reminders --delay 1d --deliveries 10 --backoff 1m
       """)
@@ -40,7 +40,8 @@ struct QueuesCreateCommand: AsyncParsableCommand {
       let present = try await client.findQueue(self.name)
       var setup = QueueSetup(
         name: self.name, present: present, addedTopics: self.topic, partitions: Int(self.partitions),
-        edits: try self.settings.edits(), deletesFinished: self.settings.deleteFinished)
+        edits: try self.settings.edits(), deletesFinished: self.settings.deleteFinished,
+        letterLifetime: self.settings.letterLifetime)
       if self.topic.isEmpty, present?.topics.isEmpty ?? true { setup.addedTopics = [self.name] }
       let target = GroupSetting.deadLetterTopic.rawValue
       if present == nil, setup.edits[target] == nil {
@@ -86,7 +87,8 @@ struct QueuesAlterCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws {
-    if try self.settings.edits().isEmpty, self.addTopic.isEmpty, self.removeTopic.isEmpty, !self.settings.deleteFinished
+    if try self.settings.edits().isEmpty, self.addTopic.isEmpty, self.removeTopic.isEmpty,
+      !self.settings.deleteFinished, self.settings.deadLetterAge == nil
     {
       throw ValidationError("say what to change, such as --deliveries, --backoff or --add-topic")
     }
@@ -99,8 +101,8 @@ struct QueuesAlterCommand: AsyncParsableCommand {
     try await self.connection.setUpQueue { client in
       QueueSetup(
         name: self.name, present: try await client.describeQueue(self.name), addedTopics: self.addTopic,
-        removedTopics: self.removeTopic, edits: try self.settings.edits(), deletesFinished: self.settings.deleteFinished
-      )
+        removedTopics: self.removeTopic, edits: try self.settings.edits(),
+        deletesFinished: self.settings.deleteFinished, letterLifetime: self.settings.letterLifetime)
     }
   }
 }
@@ -193,7 +195,7 @@ extension ConnectionOptions {
   fileprivate func setUpQueue(_ plan: @Sendable (ProgLogClient) async throws -> QueueSetup) async throws {
     try await self.withServers { servers in
       try await ProgLogClient.withClient(self.configuration(servers)) { client in
-        try await plan(client).apply(client, self.leader(among: servers))
+        try await plan(client).apply(client, self.leader(among: servers), self.configuration(servers))
       }
     }
   }

@@ -51,6 +51,15 @@ struct QueueOptions: ParsableArguments {
     completion: .topics)
   var deadLetterTopic: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "Delete dead letters at this age, such as 14d, even if they were not sent back. It applies to the whole dead-letter topic.",
+      valueName: "time"), transform: { try DurationText.duration(argument: $0) })
+  var deadLetterAge: Duration?
+
+  @Flag(help: "Do not ask, even if --dead-letter-age deletes letters.")
+  var yes = false
+
   @Flag(help: "Drop the jobs that fail for good.")
   var noDeadLetters = false
 
@@ -63,7 +72,14 @@ struct QueueOptions: ParsableArguments {
   @Option(name: .shortAndLong, help: GroupSettingChange.help, transform: { try GroupSettingChange.parse($0) })
   var config: [GroupSettingChange] = []
 
-  func validate() throws { _ = try self.edits() }
+  func validate() throws {
+    _ = try self.edits()
+    if self.deadLetterAge != nil, self.noDeadLetters {
+      throw ValidationError("give either --dead-letter-age or --no-dead-letters")
+    }
+  }
+
+  var letterLifetime: LetterLifetime? { self.deadLetterAge.map { LetterLifetime(age: $0, asks: !self.yes) } }
 
   /// A value of nil returns its setting to the default.
   func edits() throws -> [String: String?] {

@@ -14,11 +14,12 @@ struct QueueSetup {
   var edits: [String: String?]
   /// Whether the retention of its topics is to follow their queues.
   let deletesFinished: Bool
+  var letterLifetime: LetterLifetime?
   /// The dead-letter topic that the group had before it became a queue. It is not among the edits, because the server would take
   /// that for this user's consent to another user's choice.
   var presetDeadLetterTopic: String?
 
-  func apply(_ client: ProgLogClient, _ leader: LeaderCall) async throws {
+  func apply(_ client: ProgLogClient, _ leader: LeaderCall, _ configuration: ClientConfiguration) async throws {
     if self.deletesFinished, (self.addedTopics + (self.present?.topics ?? [])).contains(logTopic) {
       throw CommandFailure("topic \(logTopic) has only the cluster's retention: leave out --delete-finished")
     }
@@ -33,6 +34,10 @@ struct QueueSetup {
       // A queue that Kafka's clients have made would write letters that cannot be sent back.
       let copies = GroupSetting.copiesDeadLetters.rawValue
       if let present = self.present, present.settings[copies] == nil, edits[copies] == nil { edits[copies] = "true" }
+    }
+    let keepsTarget = edits[GroupSetting.deadLetterTopic.rawValue] == nil
+    if self.letterLifetime != nil, deadLetterTopic == nil, !keepsTarget || self.present?.deadLetterTopic == nil {
+      throw CommandFailure("queue \(self.name) has no dead letters to give an age: add --dead-letter-topic")
     }
     // A wrong setting must not leave topics behind.
     if !edits.isEmpty { try await client.alterSettings(edits, ofGroup: self.name, onlyValidates: true) }
@@ -58,9 +63,7 @@ struct QueueSetup {
     if self.deletesFinished, !Set(queue.topics).isSubset(of: self.addedTopics) {
       try await client.createQueue(self.name, topics: queue.topics, settings: [:])
     }
-    for topic in self.deletesFinished ? queue.topics + [queue.deadLetterTopic].compactMap(\.self) : [] {
-      try await leader { try await $0.setConfig([TopicConfig.Name.followsQueues: "true"], ofTopic: topic, at: $1) }
-    }
+    try await self.setRetention(of: queue, leader, configuration)
     await Self.warnOfExpiry(in: queue, leader)
     await self.warnOfRetention(in: queue, leader)
     let topics = queue.topics.isEmpty ? "no topic" : queue.topics.joined(separator: ", ")
@@ -68,6 +71,28 @@ struct QueueSetup {
     try Terminal.say("queue \(self.name) takes jobs from \(topics); those that fail for good \(fate)")
     if let owner = self.present?.owner {
       Terminal.complain("\(GroupView.shown(owner)) manages this queue and may undo the change")
+    }
+  }
+
+  private func setRetention(
+    of queue: QueueDescription, _ leader: LeaderCall, _ configuration: ClientConfiguration
+  ) async throws {
+    func describe(_ name: String) async throws -> TopicDescription? {
+      try await leader { try await $0.topics([name], at: $1) }.first
+    }
+    var following = self.deletesFinished ? queue.topics : []
+    if let name = queue.deadLetterTopic {
+      if let lifetime = self.letterLifetime, let letters = try await describe(name) {
+        try await lifetime.apply(to: letters, by: leader, configuration)
+      }
+      if self.deletesFinished { following.append(name) }
+    }
+    // The right to change a topic does not include the right to see it.
+    for name in following {
+      // Letters keep their lifetime, also where this queue takes another one's letters as its jobs.
+      if (try? await describe(name)).map(LetterLifetime.isSet) == true { continue }
+      try await leader { try await $0.setConfig([TopicConfig.Name.followsQueues: "true"], ofTopic: name, at: $1) }
+      if let warning = try? await describe(name)?.warningOfUnlimitedAge { Terminal.complain(warning) }
     }
   }
 

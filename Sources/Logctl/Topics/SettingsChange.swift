@@ -11,7 +11,11 @@ struct SettingsChange {
     let retention: TopicRetention
     let cleanup: TopicCleanup
     let config: [String: String]
+    /// See ``TopicDescription/ignoresUnlimitedAge``.
+    var ignoresUnlimitedAge = false
 
+    /// The time for which a topic that follows its queues keeps finished jobs.
+    var finishedJobAge: Duration? { self.ignoresUnlimitedAge ? nil : self.retention.age }
     var compacts: Bool { self.cleanup.policy != .delete }
     var followsQueues: Bool { self.cleanup.policy != .compact && self.config[TopicConfig.Name.followsQueues] == "true" }
     /// Whether records go by their age or size alone.
@@ -41,13 +45,17 @@ struct SettingsChange {
     let (retention, cleanup) = options.over(topic.retention, topic.cleanup)
     let config = options.kept.reduce(into: topic.config ?? [:]) { $0[$1.name] = $1.value }
     self.topic = topic
-    self.old = Rules(retention: topic.retention, cleanup: topic.cleanup, config: topic.config ?? [:])
-    self.new = Rules(retention: retention, cleanup: cleanup, config: config)
+    self.old = Rules(topic)
+    // The servers let -1 keep finished jobs only where an age has kept them before.
+    let keptFinishedJobs = self.old.followsQueues && self.old.finishedJobAge != nil
+    self.new = Rules(
+      retention: retention, cleanup: cleanup, config: config,
+      ignoresUnlimitedAge: retention.age?.isUnlimited == true && !keptFinishedJobs)
   }
 
   /// Returns the age that will apply, if it may remove what the present settings keep.
   func shorterAge(cluster: TopicRetention?) -> Duration? {
-    if self.new.followsQueues { return self.new.retention.age }
+    if self.new.followsQueues { return self.new.finishedJobAge }
     guard self.new.expires, let age = self.new.retention.age ?? cluster?.age, age.wholeMilliseconds < .max
     else { return nil }
     // Another voter may keep records for longer than `cluster` says, so only the topic's own age is compared.
@@ -66,7 +74,7 @@ struct SettingsChange {
   }
 
   private func lossOfJobs(_ facts: Facts) -> String? {
-    guard !self.old.followsQueues || self.new.retention.age ?? .zero < self.old.retention.age ?? .zero
+    guard !self.old.followsQueues || self.new.finishedJobAge ?? .zero < self.old.finishedJobAge ?? .zero
     else { return nil }
     return self.sentence(
       self.records(before: facts.unfinishedFrom, facts.youngFrom), "will be deleted as finished by its queues")
@@ -145,5 +153,13 @@ struct SettingsChange {
       "--\($0.name) has no effect, because topic \(topic.name) has --cleanup \(topic.cleanup.policy.rawValue); "
         + "use --cleanup compact,delete to apply it"
     }
+  }
+}
+
+extension SettingsChange.Rules {
+  init(_ topic: TopicDescription) {
+    self.init(
+      retention: topic.retention, cleanup: topic.cleanup, config: topic.config ?? [:],
+      ignoresUnlimitedAge: topic.ignoresUnlimitedAge)
   }
 }

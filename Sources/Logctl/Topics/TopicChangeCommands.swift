@@ -103,15 +103,18 @@ struct TopicsAlterCommand: AsyncParsableCommand {
   func run() async throws {
     try await self.connection.withServers { servers in
       let leader = self.connection.leader(among: servers)
-      var stopsFollowing = false
+      var sendsFieldsFirst = false
       if let topic = try await leader({ try await $0.topics([self.name], at: $1) }).first {
         let change = SettingsChange(of: topic, by: self.settings)
         try await Self.confirm(
           await change.preview(by: leader, self.connection.configuration(servers)), of: topic.name,
           by: self.yes ? nil : Confirmation())
-        // The change takes two calls. Between them, the old limits must not apply to unfinished jobs.
-        stopsFollowing = change.old.followsQueues && !change.new.followsQueues
-        if !stopsFollowing { try await self.settings.applyKept(to: topic, by: leader) }
+        // The change takes two calls. Between them, the old limits must not apply to unfinished jobs, nor the old age
+        // to finished ones, because -1 would then keep them.
+        sendsFieldsFirst =
+          change.old.followsQueues
+          ? !change.new.followsQueues : change.new.followsQueues && change.new.ignoresUnlimitedAge
+        if !sendsFieldsFirst { try await self.settings.applyKept(to: topic, by: leader) }
       }
       var topic = try await leader { client, seed in
         // The request replaces all settings, and they may have changed while the question was open.
@@ -123,12 +126,13 @@ struct TopicsAlterCommand: AsyncParsableCommand {
           retention: wanted?.retention,
           cleanup: wanted?.cleanup, from: present, at: seed)
       }
-      if stopsFollowing {
+      if sendsFieldsFirst {
         try await self.settings.applyKept(to: topic, by: leader)
         topic = try await leader { try await $0.topics([self.name], at: $1) }.first ?? topic
       }
       try Terminal.say(topic.sentence)
       SettingsChange.unusedSettings(of: topic).forEach(Terminal.complain)
+      if let warning = topic.warningOfUnlimitedAge { Terminal.complain(warning) }
       if let owner = topic.owner { Terminal.complain("\(owner) manages this topic and may undo the change") }
     }
   }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Glibc
+import KafkaProtocol
 import ProgLogClient
 
 /// Shows and changes topics.
@@ -74,7 +75,9 @@ struct TopicsListCommand: AsyncParsableCommand {
       }
       var cluster: [TopicSetting]?
       if self.format == .table, Terminal.isTerminal(STDOUT_FILENO),
-        let plain = topics.first(where: { $0.retention == TopicRetention() && $0.cleanup.policy == .delete })
+        let plain = topics.first(where: {
+          $0.retention == TopicRetention() && $0.cleanup.policy == .delete && !$0.followsQueues
+        })
       {
         cluster = try? await self.connection.settings(of: plain.name, among: servers)
       }
@@ -104,6 +107,8 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
       LATEST is the offset that the next record of the partition will get, and WRITTEN is the size of all records that \
       were ever appended to it.
 
+      It says what removes the topic's records, and why the oldest one is kept. In a pipe, those lines go to standard error.
+
       On a terminal, it also lists the settings that have an effect or were set, by Kafka's names, and says whether each \
       value is the topic's, the cluster's or a default. --all and --format json list every setting, also for scripts.
 
@@ -130,13 +135,28 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
         // Servers describe `log` only together with its usage.
         try await self.name == logTopic ? client.topicsWithUsage([self.name]) : client.topics([self.name])
       }
-      let settings = try await self.settings(servers)
+      var settings = try await self.settings(servers)
+      // Older servers do not say, and the caller may lack the right.
+      let removal = try? await self.connection.leader(among: servers)({
+        try await $0.removal(inTopic: self.name, at: $1)
+      })
+      settings = settings?.map { setting in
+        var setting = setting
+        if removal?.unusedSettings.contains(setting.name) == true { setting.hasEffect = false }
+        return setting
+      }
+      // Scripts may count the lines of standard output.
+      let isForPeople = Terminal.isTerminal(STDOUT_FILENO)
       for topic in topics {
         var object = JSONTopic(topic)
         object.settings = settings
+        object.removal = removal
         let shown = settings?.filter { self.all || $0.hasEffect || $0.source == .topic }
-        try self.format.print([object], Self.text(topic, settings: shown))
+        try self.format.print([object], Self.text(topic, settings: shown, removal: isForPeople ? removal : nil))
       }
+      guard !isForPeople, self.format == .table, let removal else { return }
+      Terminal.complain(removal.sentence)
+      if let oldest = removal.oldest { Terminal.complain("the oldest record is at \(oldest.text)") }
     }
   }
 
@@ -151,8 +171,10 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
   }
 
   /// - Parameter settings: nil: the form that scripts rely on.
-  static func text(_ topic: TopicDescription, settings: [TopicSetting]? = nil) -> String {
+  static func text(_ topic: TopicDescription, settings: [TopicSetting]? = nil, removal: TopicRemoval? = nil) -> String {
     var fields = [["name", topic.name], ["id", topic.id], ["retention", topic.retentionText(settings)]]
+    if let removal { fields.append(["removal", removal.sentence]) }
+    if let oldest = removal?.oldest { fields.append(["oldest", oldest.text]) }
     let times = [
       ("min compaction lag", topic.cleanup.minimumLag), ("max compaction lag", topic.cleanup.maximumLag),
       ("tombstone age", topic.cleanup.tombstoneAge),
@@ -184,10 +206,19 @@ extension TopicDescription {
 
   fileprivate func retentionText(_ settings: [TopicSetting]?) -> String {
     switch self.cleanup.policy {
-    case .delete: self.retention.text(settings)
+    case .delete: self.limitText(settings)
     case .compact: "compacted"
-    case .compactAndDelete: "compacted, \(self.retention.text(settings))"
+    case .compactAndDelete: "compacted, \(self.limitText(settings))"
     }
+  }
+
+  /// Leaves out the limits that have no effect.
+  private func limitText(_ settings: [TopicSetting]?) -> String {
+    if self.mirror != nil { return "as the mirror's source" }
+    guard self.followsQueues else { return self.retention.text(settings) }
+    guard !self.keepsFinishedJobsForever else { return "for ever" }
+    let rule = self.config?[TopicConfig.Name.takesDeadLetters] == "true" ? "until redriven" : "until queues finish"
+    return rule + (SettingsChange.Rules(self).finishedJobAge.map { ", at least \(DurationText.text($0))" } ?? "")
   }
 
   /// Those that can be read.
@@ -232,6 +263,7 @@ struct JSONTopic: Encodable, Sendable {
   let owner: String?
   let mirror: String?
   var settings: [TopicSetting]?
+  var removal: TopicRemoval?
 
   private enum CodingKeys: String, CodingKey {
     case name
@@ -244,6 +276,7 @@ struct JSONTopic: Encodable, Sendable {
     case owner
     case mirror
     case settings
+    case removal
   }
 
   init(_ topic: TopicDescription) {

@@ -102,6 +102,19 @@ package enum Proglog_Admin_V1_Topics: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ExplainRetention" metadata.
+        package enum ExplainRetention: Sendable {
+            /// Request type for "ExplainRetention".
+            package typealias Input = Proglog_Admin_V1_ExplainRetentionRequest
+            /// Response type for "ExplainRetention".
+            package typealias Output = Proglog_Admin_V1_ExplainRetentionResponse
+            /// Descriptor for "ExplainRetention".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Topics"),
+                method: "ExplainRetention",
+                type: .unary
+            )
+        }
         /// Namespace for "DeleteRecords" metadata.
         package enum DeleteRecords: Sendable {
             /// Request type for "DeleteRecords".
@@ -188,6 +201,7 @@ package enum Proglog_Admin_V1_Topics: Sendable {
             SetTopicConfig.descriptor,
             ResetTopicConfig.descriptor,
             DescribeTopicConfig.descriptor,
+            ExplainRetention.descriptor,
             DeleteRecords.descriptor,
             DeleteTopic.descriptor,
             ListDeletedTopics.descriptor,
@@ -349,6 +363,29 @@ extension Proglog_Admin_V1_Topics {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_DescribeTopicConfigResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_DescribeTopicConfigResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ExplainRetention" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what removes a topic's records, and why its oldest record is still there. Any node answers.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ExplainRetentionRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ExplainRetentionRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ExplainRetentionResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func explainRetention<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ExplainRetentionRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ExplainRetentionRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ExplainRetentionResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ExplainRetentionResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "DeleteRecords" method.
@@ -704,6 +741,40 @@ extension Proglog_Admin_V1_Topics {
             try await self.client.unary(
                 request: request,
                 descriptor: Proglog_Admin_V1_Topics.Method.DescribeTopicConfig.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ExplainRetention" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what removes a topic's records, and why its oldest record is still there. Any node answers.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_ExplainRetentionRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_ExplainRetentionRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_ExplainRetentionResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func explainRetention<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_ExplainRetentionRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_ExplainRetentionRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_ExplainRetentionResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ExplainRetentionResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Topics.Method.ExplainRetention.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -1095,6 +1166,35 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
         )
     }
 
+    /// Call the "ExplainRetention" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what removes a topic's records, and why its oldest record is still there. Any node answers.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_ExplainRetentionRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func explainRetention<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_ExplainRetentionRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ExplainRetentionResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.explainRetention(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_ExplainRetentionRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_ExplainRetentionResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "DeleteRecords" method.
     ///
     /// > Source IDL Documentation:
@@ -1466,6 +1566,39 @@ extension Proglog_Admin_V1_Topics.ClientProtocol {
             metadata: metadata
         )
         return try await self.describeTopicConfig(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ExplainRetention" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what removes a topic's records, and why its oldest record is still there. Any node answers.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func explainRetention<Result>(
+        _ message: Proglog_Admin_V1_ExplainRetentionRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_ExplainRetentionResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_ExplainRetentionRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.explainRetention(
             request: request,
             options: options,
             onResponse: handleResponse

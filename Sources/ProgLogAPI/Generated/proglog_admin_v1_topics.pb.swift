@@ -152,62 +152,83 @@ package nonisolated struct Proglog_Admin_V1_TopicCleanup: Sendable {
   fileprivate var _tombstoneMilliseconds: UInt64? = nil
 }
 
-package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
+package nonisolated struct Proglog_Admin_V1_Topic: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var name: String = String()
+  package var name: String {
+    get {_storage._name}
+    set {_uniqueStorage()._name = newValue}
+  }
 
   /// 32 hexadecimal digits; another one for each topic that was ever created.
-  package var id: String = String()
+  package var id: String {
+    get {_storage._id}
+    set {_uniqueStorage()._id = newValue}
+  }
 
-  package var partitions: [Proglog_Admin_V1_Topic.Partition] = []
+  package var partitions: [Proglog_Admin_V1_Topic.Partition] {
+    get {_storage._partitions}
+    set {_uniqueStorage()._partitions = newValue}
+  }
 
   package var settings: Proglog_Admin_V1_TopicSettings {
-    get {_settings ?? Proglog_Admin_V1_TopicSettings()}
-    set {_settings = newValue}
+    get {_storage._settings ?? Proglog_Admin_V1_TopicSettings()}
+    set {_uniqueStorage()._settings = newValue}
   }
   /// Returns true if `settings` has been explicitly set.
-  package var hasSettings: Bool {self._settings != nil}
+  package var hasSettings: Bool {_storage._settings != nil}
   /// Clears the value of `settings`. Subsequent reads from it will return its default value.
-  package mutating func clearSettings() {self._settings = nil}
+  package mutating func clearSettings() {_uniqueStorage()._settings = nil}
 
   /// Who looks after the topic, in words of its own, such as a program that would undo what others change. Empty: nobody in particular.
-  package var owner: String = String()
+  package var owner: String {
+    get {_storage._owner}
+    set {_uniqueStorage()._owner = newValue}
+  }
 
   package var cleanup: Proglog_Admin_V1_TopicCleanup {
-    get {_cleanup ?? Proglog_Admin_V1_TopicCleanup()}
-    set {_cleanup = newValue}
+    get {_storage._cleanup ?? Proglog_Admin_V1_TopicCleanup()}
+    set {_uniqueStorage()._cleanup = newValue}
   }
   /// Returns true if `cleanup` has been explicitly set.
-  package var hasCleanup: Bool {self._cleanup != nil}
+  package var hasCleanup: Bool {_storage._cleanup != nil}
   /// Clears the value of `cleanup`. Subsequent reads from it will return its default value.
-  package mutating func clearCleanup() {self._cleanup = nil}
+  package mutating func clearCleanup() {_uniqueStorage()._cleanup = nil}
 
   /// Only with `with_usage`.
   package var traffic: Proglog_Admin_V1_TopicTraffic {
-    get {_traffic ?? Proglog_Admin_V1_TopicTraffic()}
-    set {_traffic = newValue}
+    get {_storage._traffic ?? Proglog_Admin_V1_TopicTraffic()}
+    set {_uniqueStorage()._traffic = newValue}
   }
   /// Returns true if `traffic` has been explicitly set.
-  package var hasTraffic: Bool {self._traffic != nil}
+  package var hasTraffic: Bool {_storage._traffic != nil}
   /// Clears the value of `traffic`. Subsequent reads from it will return its default value.
-  package mutating func clearTraffic() {self._traffic = nil}
+  package mutating func clearTraffic() {_uniqueStorage()._traffic = nil}
 
   /// The settings by Kafka's names that were written and that `settings` and `cleanup` cannot express. Absent below cluster version 3,
   /// and from releases without SetTopicConfig.
   package var config: Proglog_Admin_V1_TopicConfig {
-    get {_config ?? Proglog_Admin_V1_TopicConfig()}
-    set {_config = newValue}
+    get {_storage._config ?? Proglog_Admin_V1_TopicConfig()}
+    set {_uniqueStorage()._config = newValue}
   }
   /// Returns true if `config` has been explicitly set.
-  package var hasConfig: Bool {self._config != nil}
+  package var hasConfig: Bool {_storage._config != nil}
   /// Clears the value of `config`. Subsequent reads from it will return its default value.
-  package mutating func clearConfig() {self._config = nil}
+  package mutating func clearConfig() {_uniqueStorage()._config = nil}
 
   /// The mirror that alone may write and change the topic. Empty: the topic is open.
-  package var mirror: String = String()
+  package var mirror: String {
+    get {_storage._mirror}
+    set {_uniqueStorage()._mirror = newValue}
+  }
+
+  /// The topic follows its queues, and deletes finished jobs although `settings` has an unlimited age.
+  package var ignoresUnlimitedAge: Bool {
+    get {_storage._ignoresUnlimitedAge}
+    set {_uniqueStorage()._ignoresUnlimitedAge = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -245,10 +266,7 @@ package nonisolated struct Proglog_Admin_V1_Topic: Sendable {
 
   package init() {}
 
-  fileprivate var _settings: Proglog_Admin_V1_TopicSettings? = nil
-  fileprivate var _cleanup: Proglog_Admin_V1_TopicCleanup? = nil
-  fileprivate var _traffic: Proglog_Admin_V1_TopicTraffic? = nil
-  fileprivate var _config: Proglog_Admin_V1_TopicConfig? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct Proglog_Admin_V1_TopicConfig: Sendable {
@@ -582,6 +600,70 @@ package nonisolated struct Proglog_Admin_V1_DescribeTopicConfigResponse: Sendabl
   package init() {}
 }
 
+package nonisolated struct Proglog_Admin_V1_ExplainRetentionRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var name: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// The texts are for people, and may change with any release.
+package nonisolated struct Proglog_Admin_V1_ExplainRetentionResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// One sentence that says what removes the records.
+  package var removal: String = String()
+
+  /// Kafka's names of the limits that have no effect on this topic now, whether they are set or not.
+  package var unusedSettings: [String] = []
+
+  /// Of the partitions' first records, the one with the earliest timestamp. Absent if there is none, or the caller may not see offsets.
+  package var oldest: Proglog_Admin_V1_ExplainRetentionResponse.Record {
+    get {_oldest ?? Proglog_Admin_V1_ExplainRetentionResponse.Record()}
+    set {_oldest = newValue}
+  }
+  /// Returns true if `oldest` has been explicitly set.
+  package var hasOldest: Bool {self._oldest != nil}
+  /// Clears the value of `oldest`. Subsequent reads from it will return its default value.
+  package mutating func clearOldest() {self._oldest = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated struct Record: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    package var partition: UInt32 = 0
+
+    package var offset: UInt64 = 0
+
+    /// The record's own timestamp, in milliseconds since 1970.
+    package var timestampMilliseconds: Int64 = 0
+
+    /// Why it is kept. It names only the groups and queues that the caller may see.
+    package var reason: String = String()
+
+    /// The search has left out partitions that failed, or for which it had no time. They may have older records.
+    package var isPartial: Bool = false
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+  }
+
+  package init() {}
+
+  fileprivate var _oldest: Proglog_Admin_V1_ExplainRetentionResponse.Record? = nil
+}
+
 package nonisolated struct Proglog_Admin_V1_DeleteRecordsRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -885,73 +967,132 @@ nonisolated extension Proglog_Admin_V1_TopicCleanup.Policy: SwiftProtobuf._Proto
 
 nonisolated extension Proglog_Admin_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Topic"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0\u{1}traffic\0\u{1}config\0\u{1}mirror\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}partitions\0\u{1}settings\0\u{1}owner\0\u{1}cleanup\0\u{1}traffic\0\u{1}config\0\u{1}mirror\0\u{3}ignores_unlimited_age\0")
+
+  fileprivate class _StorageClass {
+    var _name: String = String()
+    var _id: String = String()
+    var _partitions: [Proglog_Admin_V1_Topic.Partition] = []
+    var _settings: Proglog_Admin_V1_TopicSettings? = nil
+    var _owner: String = String()
+    var _cleanup: Proglog_Admin_V1_TopicCleanup? = nil
+    var _traffic: Proglog_Admin_V1_TopicTraffic? = nil
+    var _config: Proglog_Admin_V1_TopicConfig? = nil
+    var _mirror: String = String()
+    var _ignoresUnlimitedAge: Bool = false
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _name = source._name
+      _id = source._id
+      _partitions = source._partitions
+      _settings = source._settings
+      _owner = source._owner
+      _cleanup = source._cleanup
+      _traffic = source._traffic
+      _config = source._config
+      _mirror = source._mirror
+      _ignoresUnlimitedAge = source._ignoresUnlimitedAge
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.id) }()
-      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
-      case 4: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
-      case 5: try { try decoder.decodeSingularStringField(value: &self.owner) }()
-      case 6: try { try decoder.decodeSingularMessageField(value: &self._cleanup) }()
-      case 7: try { try decoder.decodeSingularMessageField(value: &self._traffic) }()
-      case 8: try { try decoder.decodeSingularMessageField(value: &self._config) }()
-      case 9: try { try decoder.decodeSingularStringField(value: &self.mirror) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularStringField(value: &_storage._name) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._id) }()
+        case 3: try { try decoder.decodeRepeatedMessageField(value: &_storage._partitions) }()
+        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
+        case 5: try { try decoder.decodeSingularStringField(value: &_storage._owner) }()
+        case 6: try { try decoder.decodeSingularMessageField(value: &_storage._cleanup) }()
+        case 7: try { try decoder.decodeSingularMessageField(value: &_storage._traffic) }()
+        case 8: try { try decoder.decodeSingularMessageField(value: &_storage._config) }()
+        case 9: try { try decoder.decodeSingularStringField(value: &_storage._mirror) }()
+        case 10: try { try decoder.decodeSingularBoolField(value: &_storage._ignoresUnlimitedAge) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.name.isEmpty {
-      try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
-    }
-    if !self.id.isEmpty {
-      try visitor.visitSingularStringField(value: self.id, fieldNumber: 2)
-    }
-    if !self.partitions.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.partitions, fieldNumber: 3)
-    }
-    try { if let v = self._settings {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    } }()
-    if !self.owner.isEmpty {
-      try visitor.visitSingularStringField(value: self.owner, fieldNumber: 5)
-    }
-    try { if let v = self._cleanup {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    } }()
-    try { if let v = self._traffic {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-    } }()
-    try { if let v = self._config {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-    } }()
-    if !self.mirror.isEmpty {
-      try visitor.visitSingularStringField(value: self.mirror, fieldNumber: 9)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._name.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._name, fieldNumber: 1)
+      }
+      if !_storage._id.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._id, fieldNumber: 2)
+      }
+      if !_storage._partitions.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._partitions, fieldNumber: 3)
+      }
+      try { if let v = _storage._settings {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      } }()
+      if !_storage._owner.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._owner, fieldNumber: 5)
+      }
+      try { if let v = _storage._cleanup {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      } }()
+      try { if let v = _storage._traffic {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+      } }()
+      try { if let v = _storage._config {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+      } }()
+      if !_storage._mirror.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._mirror, fieldNumber: 9)
+      }
+      if _storage._ignoresUnlimitedAge != false {
+        try visitor.visitSingularBoolField(value: _storage._ignoresUnlimitedAge, fieldNumber: 10)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: Proglog_Admin_V1_Topic, rhs: Proglog_Admin_V1_Topic) -> Bool {
-    if lhs.name != rhs.name {return false}
-    if lhs.id != rhs.id {return false}
-    if lhs.partitions != rhs.partitions {return false}
-    if lhs._settings != rhs._settings {return false}
-    if lhs.owner != rhs.owner {return false}
-    if lhs._cleanup != rhs._cleanup {return false}
-    if lhs._traffic != rhs._traffic {return false}
-    if lhs._config != rhs._config {return false}
-    if lhs.mirror != rhs.mirror {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._name != rhs_storage._name {return false}
+        if _storage._id != rhs_storage._id {return false}
+        if _storage._partitions != rhs_storage._partitions {return false}
+        if _storage._settings != rhs_storage._settings {return false}
+        if _storage._owner != rhs_storage._owner {return false}
+        if _storage._cleanup != rhs_storage._cleanup {return false}
+        if _storage._traffic != rhs_storage._traffic {return false}
+        if _storage._config != rhs_storage._config {return false}
+        if _storage._mirror != rhs_storage._mirror {return false}
+        if _storage._ignoresUnlimitedAge != rhs_storage._ignoresUnlimitedAge {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1519,6 +1660,130 @@ nonisolated extension Proglog_Admin_V1_DescribeTopicConfigResponse.Setting: Swif
 
 nonisolated extension Proglog_Admin_V1_DescribeTopicConfigResponse.Setting.Source: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0DEFAULT\0\u{1}CLUSTER\0\u{1}TOPIC\0")
+}
+
+nonisolated extension Proglog_Admin_V1_ExplainRetentionRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ExplainRetentionRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ExplainRetentionRequest, rhs: Proglog_Admin_V1_ExplainRetentionRequest) -> Bool {
+    if lhs.name != rhs.name {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ExplainRetentionResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ExplainRetentionResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}removal\0\u{3}unused_settings\0\u{1}oldest\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.removal) }()
+      case 2: try { try decoder.decodeRepeatedStringField(value: &self.unusedSettings) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._oldest) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.removal.isEmpty {
+      try visitor.visitSingularStringField(value: self.removal, fieldNumber: 1)
+    }
+    if !self.unusedSettings.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.unusedSettings, fieldNumber: 2)
+    }
+    try { if let v = self._oldest {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ExplainRetentionResponse, rhs: Proglog_Admin_V1_ExplainRetentionResponse) -> Bool {
+    if lhs.removal != rhs.removal {return false}
+    if lhs.unusedSettings != rhs.unusedSettings {return false}
+    if lhs._oldest != rhs._oldest {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_ExplainRetentionResponse.Record: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = Proglog_Admin_V1_ExplainRetentionResponse.protoMessageName + ".Record"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}offset\0\u{3}timestamp_milliseconds\0\u{1}reason\0\u{3}is_partial\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.partition) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.offset) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.timestampMilliseconds) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.reason) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.isPartial) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.partition != 0 {
+      try visitor.visitSingularUInt32Field(value: self.partition, fieldNumber: 1)
+    }
+    if self.offset != 0 {
+      try visitor.visitSingularUInt64Field(value: self.offset, fieldNumber: 2)
+    }
+    if self.timestampMilliseconds != 0 {
+      try visitor.visitSingularInt64Field(value: self.timestampMilliseconds, fieldNumber: 3)
+    }
+    if !self.reason.isEmpty {
+      try visitor.visitSingularStringField(value: self.reason, fieldNumber: 4)
+    }
+    if self.isPartial != false {
+      try visitor.visitSingularBoolField(value: self.isPartial, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_ExplainRetentionResponse.Record, rhs: Proglog_Admin_V1_ExplainRetentionResponse.Record) -> Bool {
+    if lhs.partition != rhs.partition {return false}
+    if lhs.offset != rhs.offset {return false}
+    if lhs.timestampMilliseconds != rhs.timestampMilliseconds {return false}
+    if lhs.reason != rhs.reason {return false}
+    if lhs.isPartial != rhs.isPartial {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
 }
 
 nonisolated extension Proglog_Admin_V1_DeleteRecordsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {

@@ -61,6 +61,8 @@ public struct TopicDescription: Sendable, Hashable {
   package var config: [String: String]?
   /// The mirror that alone may write to it.
   package var mirror: String?
+  /// Whether its queues delete finished jobs although ``retention`` has an unlimited age.
+  package var ignoresUnlimitedAge = false
 
   /// The disk space that all its partitions take on one server. `nil`: not asked for, or the server does not say.
   public var keptBytes: UInt64? {
@@ -121,6 +123,7 @@ extension TopicDescription {
       owner: topic.owner.isEmpty ? nil : topic.owner, traffic: topic.hasTraffic ? traffic : nil)
     self.config = topic.hasConfig ? topic.config.values : nil
     self.mirror = topic.mirror.isEmpty ? nil : topic.mirror
+    self.ignoresUnlimitedAge = topic.ignoresUnlimitedAge
   }
 }
 

@@ -26,6 +26,8 @@ package struct RetentionStatus: Sendable {
   package var adjustedHold: RetentionHold?
   /// The longest time for which a voter keeps unused groups. Set in a ``NodeStatus`` only.
   package var offsetsRetention = DeletionSettings.defaultOffsetsRetention
+  /// The cluster's retention by the other voters' settings, or zero if none is known. Set in a ``NodeStatus`` only.
+  package var retentionOfOthers = RetentionPolicy(maximumBytes: 0, maximumAge: .zero)
   /// As the leader of this term, the node has read the notes of a quorum, or has the committed table.
   package var informedIn: Term?
   /// The last hold that this node, as the leader, has stored on a quorum, and the members that lack it.

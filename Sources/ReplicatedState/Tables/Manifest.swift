@@ -162,7 +162,8 @@ package struct RetentionClass: Hashable, Sendable {
   static func of(_ settings: TopicSettings) -> RetentionClass {
     if settings.needsKeys { return .compacted }
     if settings.retentionBytes != nil { return .sized }
-    guard let age = settings.retentionMilliseconds else { return .cluster }
+    // Members of every release must choose the same class.
+    guard let age = settings.configuredAgeMilliseconds else { return .cluster }
     return RetentionClass(rawValue: 3 + UInt8((age.bitWidth - age.leadingZeroBitCount) / 2))
   }
 }

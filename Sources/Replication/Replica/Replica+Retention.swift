@@ -12,8 +12,10 @@ extension Replica {
     var status = state.files.retention
     status.outgoingNote = status.note
     status.ages = ages
-    let own = DeletionSettings(retention: RetentionPolicy(), offsetsRetention: configuration.offsetsRetention)
-    status.offsetsRetention = state.clocks.members.safest(with: own).offsetsRetention
+    let own = DeletionSettings(retention: status.retentionOfOthers, offsetsRetention: configuration.offsetsRetention)
+    let safest = state.clocks.members.safest(with: own)
+    status.offsetsRetention = safest.offsetsRetention
+    status.retentionOfOthers = safest.retention
     // Without a quorum's time nothing is deleted, and this node's only serves to show the hold.
     let time = quorumTime?.timestamp ?? environment.time
     status.isHeld = adjusted(status.note.hold)?.isInForce(at: time) ?? false

@@ -57,7 +57,7 @@ export function ranges(numbers) {
 
 /** An error's message as a sentence. Only common words get a capital: it may begin with a name. */
 export const sentence = (text) =>
-  text.replace(/^(a|an|cannot|it|no|only|partition|schema|the|there|this|topic|waited) /, (word) => word[0].toUpperCase() + word.slice(1));
+  text.replace(/^(a|an|cannot|it|no|nothing|only|partition|records|schema|the|there|this|topic|waited) /, (word) => word[0].toUpperCase() + word.slice(1));
 
 /** Control characters as escapes, also those that would turn the text around. Tabs and line breaks stay. */
 export const visible = (text) =>

@@ -20,7 +20,7 @@ const inheritedLifetime = 300e3; // ms: the cluster's retention changes only wit
 const inherited = { words: null, askedAt: -Infinity };
 
 async function askForInherited(topics) {
-  const heir = topics.findLast((topic) => topic.cleanup !== "compact" && topic.retentionMilliseconds == null && topic.retentionBytes == null);
+  const heir = topics.findLast((topic) => topic.cleanup !== "compact" && !topic.followsQueues && topic.retentionMilliseconds == null && topic.retentionBytes == null);
   if (!heir || Date.now() - inherited.askedAt < inheritedLifetime) return;
   inherited.askedAt = Date.now();
   const settings = await call("settings", { name: heir.name }).catch(() => []);
@@ -47,8 +47,10 @@ const limit = (value, write) => (value >= noLimit ? "no limit" : write(value));
 const total = (values) => (values.some((value) => value == null) ? null : format.sum(values));
 
 /** @returns the limits, and maybe where they come from. */
-function retention({ cleanup, retentionMilliseconds: age, retentionBytes: bytes }) {
+function retention({ cleanup, mirror, followsQueues, retentionMilliseconds: age, retentionBytes: bytes }) {
   if (cleanup === "compact") return ["newest of each key"];
+  if (mirror) return ["as the mirror's source"];
+  if (followsQueues) return ["follows its queues"];
   const limits = [age < noLimit && format.duration(age), bytes < noLimit && `${format.size(bytes)} per partition`].filter(Boolean);
   if (age == null && bytes == null) return [inherited.words, "as the cluster"].filter(Boolean);
   return [limits.join(", ") || (age == null ? "any size" : "for ever")];
@@ -107,6 +109,9 @@ function basicSettings(topic) {
   ]));
 }
 
+const explanation = ({ sentence, oldest }) => h("p", null, `${format.sentence(sentence)}.`,
+  oldest && ` The oldest record${oldest.is_partial ? " found" : ""}, at offset ${oldest.offset} of partition ${oldest.partition}, is kept because ${oldest.reason}.`);
+
 function details(name, known, signal) {
   const sent = { records: 0, bytes: 0 };
   let before = null;
@@ -120,6 +125,7 @@ function details(name, known, signal) {
   };
   const detail = watch("topic", { question: { name }, signal, onValue });
   const settings = watch("settings", { question: { name }, signal, period: slowPeriod });
+  const removal = watch("removal", { question: { name }, signal, period: slowPeriod });
   const allSettings = settingsTable();
   const groups = groupTable(name);
   const partitions = table("Partitions", [
@@ -140,6 +146,7 @@ function details(name, known, signal) {
       plot("Size", "per server", [["kept", samples(`keptBytes ${summary.id}`)]], { kind: units.bytes })),
     section("Groups", shown(known.groups, readers)),
     section("Settings",
+      removal.value?.[0] && explanation(removal.value[0]),
       shown(settings, (rows) => (rows.length > 0 ? allSettings(rows) : basicSettings(summary))),
       settings.error?.isDenial && basicSettings(summary),
       name !== "log" && h("div", null, button("Preview a change", () => previewSettings(name))),

@@ -208,6 +208,12 @@ def topics():
     yield case("SetTopicConfig", dict(name="altered", values={"max.message.bytes": "5000"}), topic="altered")
     yield case("ResetTopicConfig", dict(name="altered", settings=["max.message.bytes"]), topic="altered")
     yield case("DescribeTopicConfig", dict(name="orders"))
+    administer("Topics/CreateTopic", name="followed")
+    administer("Topics/SetTopicConfig", name="followed", values={"proglog.retention.follow.queues": "true"})
+    administer("Queues/CreateQueue", name="follower", topics=["followed"])
+    succeed(ADMIN, "log.v2.Log/Produce", topic="followed", records=[RECORD])
+    shows = {"see offsets": "oldest", "see group": "follower"}
+    yield case("ExplainRetention", dict(name="followed"), topic="followed", group="follower", meets=[SHOWN], shows=shows)
     yield case("DeleteRecords", dict(name="altered", before={"0": 0}), topic="altered")
     yield case("DeleteTopic", dict(name="doomed"), topic="doomed", prepare=lambda: administer("Topics/CreateTopic", name="doomed"))
     purge = dict(name="purged")

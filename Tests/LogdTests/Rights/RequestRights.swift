@@ -44,6 +44,7 @@ enum RequestRights {
     "proglog.admin.v1.Topics/SetTopicConfig": all(.changeTopicSettings),
     "proglog.admin.v1.Topics/ResetTopicConfig": all(.changeTopicSettings),
     "proglog.admin.v1.Topics/DescribeTopicConfig": all(.seeTopicSettings),
+    "proglog.admin.v1.Topics/ExplainRetention": all(.seeTopicSettings) + listing(.seeOffsets, .seeGroup),
     "proglog.admin.v1.Topics/DeleteRecords": all(.deleteRecords),
     "proglog.admin.v1.Topics/ListDeletedTopics": listing(.seeTopic),
     "proglog.admin.v1.Topics/UndeleteTopic": all(.undeleteTopic, .createTopic)

@@ -3,8 +3,8 @@ import NIOCore
 
 /// A topic's own settings. Where one is nil, the cluster's setting applies.
 package struct TopicSettings: Hashable, Sendable {
-  /// How long records are kept.
-  package var retentionMilliseconds: UInt64?
+  /// Kafka's `retention.ms`, as users have set it and read it back. ``retentionMilliseconds`` is the age in force.
+  package var configuredAgeMilliseconds: UInt64?
   /// How many bytes of records each partition keeps.
   package var retentionBytes: UInt64?
   /// Who looks after the topic, in words of its own, which the servers only keep; nil: whoever may. At most ``maximumOwnerBytes``, not empty.
@@ -38,6 +38,52 @@ package struct TopicSettings: Hashable, Sendable {
 
   /// Whether records stay until all queues of the topic have finished them, and then go.
   package var followsQueues: Bool { cleanup != .compact && written[Self.followsQueuesName] == "true" }
+
+  /// How long records are kept. In a topic that follows its queues, finished jobs stay at least this long.
+  package var retentionMilliseconds: UInt64? {
+    get { ignoresUnlimitedAge ? nil : configuredAgeMilliseconds }
+    set {
+      configuredAgeMilliseconds = newValue
+      removeIgnoredAge()
+    }
+  }
+
+  /// This entry of ``written`` marks an unlimited age that keeps no finished job. Releases up to 0.5.0 never write it, show the
+  /// same value with and without it, and keep the jobs.
+  private static let ignoredAge = (name: "retention.ms", text: "-1")
+
+  /// Whether finished jobs go although the topic has `retention.ms=-1`.
+  package var ignoresUnlimitedAge: Bool {
+    configuredAgeMilliseconds == Self.unlimited && followsQueues
+      && written[Self.ignoredAge.name] == Self.ignoredAge.text
+  }
+
+  /// Whether an unlimited age keeps the topic's queues from deleting anything.
+  package var keepsFinishedJobsForever: Bool { followsQueues && retentionMilliseconds == Self.unlimited }
+
+  /// Returns these settings as a topic is to store them.
+  ///
+  /// Mirrors and Kafka's tools set `retention.ms=-1` to say "no limit by age", which must not keep queues from deleting. So it
+  /// keeps finished jobs only where an age has kept them before. That is decided when the settings change, and not when they
+  /// are read, so that no upgrade begins to delete.
+  ///
+  /// - Parameter old: nil for a new topic.
+  package func succeeding(_ old: TopicSettings?) -> TopicSettings {
+    var plain = self
+    plain.removeIgnoredAge()
+    let keptFinishedJobs = old?.followsQueues == true && old?.retentionMilliseconds != nil
+    // A user who spells out a huge number means an age.
+    guard plain.keepsFinishedJobsForever, !keptFinishedJobs, plain.written[Self.ignoredAge.name] == nil else {
+      return plain
+    }
+    var marked = plain
+    marked.written[Self.ignoredAge.name] = Self.ignoredAge.text
+    return marked.writtenBytes <= Self.maximumWrittenBytes ? marked : plain
+  }
+
+  private mutating func removeIgnoredAge() {
+    if written[Self.ignoredAge.name] == Self.ignoredAge.text { written[Self.ignoredAge.name] = nil }
+  }
 
   package var takesDeadLetters: Bool { written[Self.takesDeadLettersName] == "true" }
 
@@ -103,7 +149,7 @@ package struct TopicSettings: Hashable, Sendable {
   }
 
   package init(retentionMilliseconds: UInt64? = nil, retentionBytes: UInt64? = nil, owner: String? = nil) {
-    self.retentionMilliseconds = retentionMilliseconds
+    configuredAgeMilliseconds = retentionMilliseconds
     self.retentionBytes = retentionBytes
     self.owner = owner
   }
@@ -139,7 +185,7 @@ package struct TopicSettings: Hashable, Sendable {
       let (name, mine, other) =
         switch key {
         case .retentionMilliseconds:
-          ("retention_milliseconds", text(retentionMilliseconds), text(wanted.retentionMilliseconds))
+          ("retention_milliseconds", text(configuredAgeMilliseconds), text(wanted.configuredAgeMilliseconds))
         case .retentionBytes: ("retention_bytes", text(retentionBytes), text(wanted.retentionBytes))
         case .owner: ("owner", owner(self), owner(wanted))
         case .cleanup: ("cleanup.policy", cleanup.description, wanted.cleanup.description)
@@ -162,7 +208,7 @@ package struct TopicSettings: Hashable, Sendable {
   /// The settings that are numbers, and not nil.
   private var numbers: [(key: Key, value: UInt64)] {
     let all: [(Key, UInt64?)] = [
-      (.retentionMilliseconds, retentionMilliseconds), (.retentionBytes, retentionBytes),
+      (.retentionMilliseconds, configuredAgeMilliseconds), (.retentionBytes, retentionBytes),
       (.cleanup, cleanup == .delete ? nil : cleanup.rawValue), (.minimumLag, minimumLagMilliseconds),
       (.maximumLag, maximumLagMilliseconds), (.tombstones, tombstoneMilliseconds),
       (.replicationFactor, replicationFactor), (.maximumBatchBytes, maximumBatchBytes),
@@ -204,7 +250,7 @@ package struct TopicSettings: Hashable, Sendable {
       guard let key = Key(rawValue: number) else { throw .unknownSetting(number) }
       guard number > last else { throw .invalid("setting \(number) follows setting \(last)") }
       switch key {
-      case .retentionMilliseconds: retentionMilliseconds = try buffer.readNumber() as UInt64
+      case .retentionMilliseconds: configuredAgeMilliseconds = try buffer.readNumber() as UInt64
       case .retentionBytes: retentionBytes = try buffer.readNumber() as UInt64
       case .minimumLag: minimumLagMilliseconds = try buffer.readNumber() as UInt64
       case .maximumLag: maximumLagMilliseconds = try buffer.readNumber() as UInt64

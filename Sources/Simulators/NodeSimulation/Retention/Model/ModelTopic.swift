@@ -66,16 +66,19 @@ struct TopicRules {
   let maximumLag: Duration
   let tombstoneAge: Duration
 
-  init(_ written: [String: String]) {
+  /// - Parameter old: the rules before a change.
+  init(_ written: [String: String], after old: TopicRules? = nil) {
     func number(_ name: String) -> Int? { written[name].flatMap { Int($0) }.map { $0 < 0 ? Self.unlimited : $0 } }
     func time(_ name: String) -> Duration? { number(name).map { .milliseconds($0) } }
     self.written = written
-    age = time("retention.ms")
     bytes = number("retention.bytes")
     deletes = written["cleanup.policy"] != "compact"
     compacts = written["cleanup.policy"]?.hasPrefix("compact") == true
     followsQueues = written["proglog.retention.follow.queues"] == "true"
     takesDeadLetters = written["errors.deadletterqueue.group.enable"] == "true"
+    let keptFinishedJobs = old.map { $0.deletes && $0.followsQueues && $0.age != nil } ?? false
+    let ignoresAge = deletes && followsQueues && written["retention.ms"] == "-1" && !keptFinishedJobs
+    age = ignoresAge ? nil : time("retention.ms")
     minimumLag = time("min.compaction.lag.ms") ?? .zero
     maximumLag = time("max.compaction.lag.ms") ?? .days(7)
     tombstoneAge = time("delete.retention.ms") ?? .days(1)

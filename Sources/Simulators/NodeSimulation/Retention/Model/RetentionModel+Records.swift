@@ -11,7 +11,8 @@ extension RetentionModel {
   }
 
   mutating func configure(topic: Int, _ edits: [String: String?]) {
-    contents.topics[topic].rules = TopicRules(contents.topics[topic].rules.written.applying(edits))
+    let old = contents.topics[topic].rules
+    contents.topics[topic].rules = TopicRules(old.written.applying(edits), after: old)
     contents.topics[topic].changedAt = time.now
   }
 
