@@ -4,12 +4,12 @@ package import NIOCore
 /// Whole messages to and from gzip (RFC 1952), by zlib. 4 MiB cost tens of milliseconds.
 package enum Gzip {
   /// Speed over ratio, as grpc-go does by default.
-  private static let level: Int32 = 1
+  package static let fastestLevel: Int32 = 1
   /// How much output space each round of zlib gets, in bytes.
   private static let chunkBytes = 64 * 1024
 
   /// Appends `message`, compressed, to `output`.
-  package static func compress(_ message: ByteBuffer, into output: inout ByteBuffer) {
+  package static func compress(_ message: ByteBuffer, into output: inout ByteBuffer, level: Int32 = fastestLevel) {
     var stream = z_stream()
     let initialized = czlib_deflateInitGzip(&stream, level)
     precondition(initialized == Z_OK, "deflateInit2 failed with \(initialized): out of memory")

@@ -1,4 +1,4 @@
-import NIOCore
+package import NIOCore
 
 /// Batches that cover offsets without a record.
 extension TopicBatch {
@@ -16,7 +16,7 @@ extension TopicBatch {
   }
 
   /// Whether some of its offsets have no record.
-  var hasHoles: Bool { span > count }
+  package var hasHoles: Bool { span > count }
 
   /// For a batch without records, a commit marker at its last offset; nil for any other. No producer has the marker's ID, so it
   /// ends no transaction.
@@ -30,6 +30,43 @@ extension TopicBatch {
     bytes.setInteger(nextOffset.rawValue - 1, at: TopicBatchLayout.baseOffset)
     bytes.setInteger(leaderEpoch, at: TopicBatchLayout.leaderEpoch)
     return TopicBatch(wellFormed: bytes)
+  }
+
+  /// Returns the batch with only these records, and with its producer and codec; nil if there are none.
+  ///
+  /// - Parameters:
+  ///   - frames: in their order.
+  ///   - records: the batch's ``recordPayload(limit:)``, to which the frames refer.
+  ///   - level: see ``compressed(with:level:)``.
+  package func keeping(
+    _ frames: [TopicRecordFrame], of records: ByteBuffer, level: Int32? = nil
+  ) throws(TopicBatchError) -> TopicBatch? {
+    guard let last = frames.last else { return nil }
+    let length = frames.reduce(TopicBatchLayout.payload) { $0 + $1.end - $1.start }
+    let first: Int64 = field(at: TopicBatchLayout.firstTimestamp)
+    var latest = Int64.min
+    var bytes = ByteBuffer()
+    bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: length) { space in
+      var position = 0
+      func append(_ part: Slice<UnsafeRawBufferPointer>) {
+        UnsafeMutableRawBufferPointer(rebasing: space[position...]).copyMemory(from: .init(rebasing: part))
+        position += part.count
+      }
+      buffer.withUnsafeReadableBytes { append($0[..<TopicBatchLayout.payload]) }
+      records.withUnsafeReadableBytes { source in
+        for frame in frames {
+          append(source[frame.start..<frame.end])
+          latest = max(latest, first &+ frame.timestampDelta)
+        }
+      }
+      return position
+    }
+    bytes.setInteger(attributes.subtracting(.codec).rawValue, at: TopicBatchLayout.attributes)
+    bytes.setInteger(last.offsetDelta, at: TopicBatchLayout.lastOffsetDelta)
+    bytes.setInteger(UInt32(frames.count), at: TopicBatchLayout.count)
+    if !hasAppendTime { bytes.setInteger(latest, at: TopicBatchLayout.maximumTimestamp) }
+    Self.seal(&bytes)
+    return try TopicBatch(wellFormed: bytes).compressed(with: codec, level: level)
   }
 
   init(

@@ -196,15 +196,16 @@ extension TopicBatch {
 
 extension TopicBatch {
   /// The same records, compressed. A batch that is compressed already stays as it is.
-  package func compressed(with codec: TopicCodec) throws(TopicBatchError) -> TopicBatch {
+  ///
+  /// - Parameter level: in the codec's own scale; nil: its usual one. Snappy has none.
+  package func compressed(with codec: TopicCodec, level: Int32? = nil) throws(TopicBatchError) -> TopicBatch {
     guard codec != .none, self.codec == .none else { return self }
-    guard codec == .gzip else { throw .notWritten(codec) }
     guard payload.readableBytes <= RecordBatch.maximumDecompressedBytes else {
       throw .compression(codec: codec, .tooLarge(limit: RecordBatch.maximumDecompressedBytes))
     }
     var bytes = ByteBufferAllocator().buffer(capacity: TopicBatchLayout.payload + payload.readableBytes / 2)
     bytes.writeBytes(buffer.readableBytesView.prefix(TopicBatchLayout.payload))
-    Gzip.compress(payload, into: &bytes)
+    codec.compress(payload, into: &bytes, level: level)
     bytes.setInteger(attributes.rawValue | UInt16(codec.rawValue), at: TopicBatchLayout.attributes)
     Self.seal(&bytes)
     return TopicBatch(wellFormed: bytes)
@@ -266,6 +267,23 @@ extension TopicBatch {
 }
 
 extension TopicCodec {
+  /// Kafka's clients use 6, which takes a third longer for a few percent.
+  private static let gzipLevel: Int32 = 5
+  /// These are the defaults of the libraries, and of Kafka's clients.
+  private static let lz4Level: Int32 = 0
+  private static let zstdLevel: Int32 = 3
+
+  /// Another version of a library may write other bytes.
+  fileprivate func compress(_ payload: ByteBuffer, into output: inout ByteBuffer, level: Int32?) {
+    switch self {
+    case .none: output.writeImmutableBuffer(payload)
+    case .gzip: Gzip.compress(payload, into: &output, level: level ?? Self.gzipLevel)
+    case .snappy: Snappy.compress(payload, into: &output)
+    case .lz4: LZ4.compress(payload, into: &output, level: level ?? Self.lz4Level)
+    case .zstd: Zstandard.compress(payload, into: &output, level: level ?? Self.zstdLevel)
+    }
+  }
+
   func decompress(_ payload: ByteBuffer, limit: Int) throws(PayloadError) -> ByteBuffer {
     switch self {
     case .none: return payload

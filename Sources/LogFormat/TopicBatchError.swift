@@ -9,8 +9,6 @@ package enum TopicBatchError: Error, Equatable, Sendable {
   case length(Int32)
   case checksum(expected: UInt32, found: UInt32)
   case attributes(UInt16)
-  /// Records can be read with that codec, and not written.
-  case notWritten(TopicCodec)
   /// The number of records is negative, or not that of the offsets.
   case count(Int32, lastOffsetDelta: Int32)
   case producer(id: Int64, epoch: Int16, sequence: Int32)
@@ -48,7 +46,6 @@ extension TopicBatchError: CustomStringConvertible {
     case .checksum(let expected, let found):
       "record batch fails its checksum (stored \(hex(expected)), computed \(hex(found)))"
     case .attributes(let attributes): "unknown attributes of the record batch are set (\(hex(attributes)))"
-    case .notWritten(let codec): "records cannot be compressed with \(codec) here: use gzip"
     case .count(let count, let lastOffsetDelta):
       "record batch claims \(count) records, and \(lastOffsetDelta) as the last one's offset delta"
     case .producer(let id, let epoch, let sequence):

@@ -136,6 +136,7 @@ struct TopicRecordReader {
 
 /// Where the parts of a record are, in bytes from the start of all records.
 package struct TopicRecordFrame {
+  let start: Int
   package let end: Int
   package let timestampDelta: Int64
   package let offsetDelta: Int32
@@ -152,6 +153,7 @@ package struct TopicRecordFrame {
   init(in bytes: UnsafeRawBufferPointer, at position: Int) throws(TopicRecordError) {
     var reader = TopicRecordReader(bytes, at: position)
     guard let end = reader.enterRecord(), let attributes = reader.readByte() else { throw .length }
+    start = position
     self.end = end
     guard attributes == 0 else { throw .attributes(attributes) }
     guard let timestampDelta = reader.readInt64() else { throw .timestamp }

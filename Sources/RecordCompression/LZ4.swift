@@ -6,6 +6,23 @@ package enum LZ4 {
   /// The most bytes that one round writes: a frame need not say how long it becomes.
   private static let chunkBytes = 64 << 10
 
+  package static func compress(_ payload: ByteBuffer, into output: inout ByteBuffer, level: Int32) {
+    var preferences = LZ4F_preferences_t()
+    preferences.compressionLevel = level
+    // Java's client refuses blocks that depend on earlier ones.
+    preferences.frameInfo.blockMode = LZ4F_blockIndependent
+    preferences.frameInfo.blockSizeID = LZ4F_max64KB
+    payload.withUnsafeReadableBytes { input in
+      let bound = LZ4F_compressFrameBound(input.count, &preferences)
+      _ = output.writeWithUnsafeMutableBytes(minimumWritableBytes: bound) { space in
+        let written = LZ4F_compressFrame(space.baseAddress, space.count, input.baseAddress, input.count, &preferences)
+        precondition(
+          LZ4F_isError(written) == 0, "LZ4F_compressFrame failed: \(String(cString: LZ4F_getErrorName(written)))")
+        return written
+      }
+    }
+  }
+
   package static func decompress(_ payload: ByteBuffer, maximumBytes: Int) throws(PayloadError) -> ByteBuffer {
     var context: OpaquePointer?
     let created = LZ4F_createDecompressionContext(&context, UInt32(LZ4F_VERSION))

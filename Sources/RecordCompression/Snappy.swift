@@ -8,6 +8,19 @@ package enum Snappy {
   private static let streamMagic: [UInt8] = [0x82] + Array("SNAPPY".utf8) + [0]
   private static let streamHeaderBytes = 16
 
+  /// Writes one block. Every client reads that, since librdkafka produces it.
+  package static func compress(_ payload: ByteBuffer, into output: inout ByteBuffer) {
+    payload.withUnsafeReadableBytes { input in
+      _ = output.writeWithUnsafeMutableBytes(minimumWritableBytes: snappy_max_compressed_length(input.count)) { space in
+        var written = space.count
+        let result = snappy_compress(
+          input.characters, input.count, space.bindMemory(to: CChar.self).baseAddress, &written)
+        precondition(result == SNAPPY_OK, "snappy_compress failed with \(result)")
+        return written
+      }
+    }
+  }
+
   package static func decompress(_ payload: ByteBuffer, maximumBytes: Int) throws(PayloadError) -> ByteBuffer {
     var output = ByteBuffer()
     guard payload.readableBytesView.starts(with: streamMagic) else {

@@ -7,6 +7,16 @@ package enum Zstandard {
   private static let usualRatio = 16
   private static let leastCapacity = 64 << 10
 
+  package static func compress(_ payload: ByteBuffer, into output: inout ByteBuffer, level: Int32) {
+    payload.withUnsafeReadableBytes { input in
+      _ = output.writeWithUnsafeMutableBytes(minimumWritableBytes: ZSTD_compressBound(input.count)) { space in
+        let written = ZSTD_compress(space.baseAddress, space.count, input.baseAddress, input.count, level)
+        precondition(ZSTD_isError(written) == 0, "ZSTD_compress failed: \(String(cString: ZSTD_getErrorName(written)))")
+        return written
+      }
+    }
+  }
+
   package static func decompress(_ payload: ByteBuffer, maximumBytes: Int) throws(PayloadError) -> ByteBuffer {
     // A buffer of the largest size is mapped anew each time, and its page faults cost more than decompressing does.
     let usual = max(Self.leastCapacity, Self.usualRatio * payload.readableBytes)

@@ -276,30 +276,26 @@ struct TopicBatchTests {
   func descriptions() {
     let error = TopicBatchError.malformedRecord(number: 3, .headerValue(number: 1))
     #expect("\(error)" == "record 3 of the batch is malformed: the value of its header 1 has an invalid length")
-    #expect("\(TopicBatchError.notWritten(.lz4))".contains("lz4"))
   }
 
   // MARK: Compression
 
-  @Test("a compressed batch has the same records, and everything else of the batch", arguments: [0, 1, 100])
-  func compressed(count: Int) throws {
+  @Test(
+    "a compressed batch has the same records, and everything else of the batch", arguments: [0, 1, 100, 10_000],
+    [TopicCodec.gzip, .snappy, .lz4, .zstd])
+  func compressed(count: Int, codec: TopicCodec) throws {
     let records = (0..<count).map { TopicRecord("key", "record \($0 % 3)", at: Int64(100 - $0)) }
     var plain = TopicBatch(records, producer: TopicProducer(id: 7, epoch: 2, sequence: 9))
     plain.stamp(baseOffset: Offset(5), term: Term(1))
-    var bytes = try plain.compressed(with: .gzip).buffer
+    var bytes = try plain.compressed(with: codec).buffer
     let decoded = try TopicBatch(decoding: &bytes)
     try decoded.validateRecords()
-    #expect(decoded.codec == .gzip && decoded.count == plain.count && decoded.producer == plain.producer)
+    #expect(decoded.codec == codec && decoded.count == plain.count && decoded.producer == plain.producer)
     #expect(decoded.maximumTimestamp == plain.maximumTimestamp && decoded.firstTimestamp == plain.firstTimestamp)
-    #expect(count < 100 || decoded.byteCount < plain.byteCount / 2)
+    #expect(count < 100 || decoded.byteCount < plain.byteCount * 2 / 3)
     #expect(try decoded.records.map(\.record) == records)
     #expect(try decoded.records.map(\.offset.rawValue) == (0..<count).map { UInt64($0) + 5 })
     #expect(try decoded.compressed(with: .gzip) == decoded)
-  }
-
-  @Test("codecs that this version cannot write are refused by name", arguments: [TopicCodec.snappy, .lz4, .zstd])
-  func unsupportedCodec(codec: TopicCodec) {
-    #expect(throws: TopicBatchError.notWritten(codec)) { try Self.sample.compressed(with: codec) }
   }
 
   @Test("records that decompress to more than the limit are refused in little memory")
