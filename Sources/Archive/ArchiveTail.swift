@@ -88,6 +88,12 @@ package struct ArchiveTail: Sendable {
         }
         let own = try await threads.run { try log.read(from: entry.index, maximumBytes: 1).first }
         if own == entry { return id }
+        // An earlier attempt may have adapted a merge to this log's own files.
+        if let own, own.kind == .mergeChange, entry.kind == .mergeChange, own.term == entry.term,
+          own.appendTime == entry.appendTime
+        {
+          return id
+        }
         guard mayReplace, let own, own.term < entry.term else { return nil }
       }
       end = piece.entries.lowerBound

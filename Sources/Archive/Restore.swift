@@ -7,8 +7,9 @@ package import ReplicatedState
 
 /// Makes a log what a backup says. It blocks on the disk.
 ///
-/// Merges since the base are carried out again and must come to the checksums that the cluster committed. So the archive needs no
-/// file that lived between two bases, and a restore no more space than the cluster had. Of stored files it takes only the
+/// Merges since the base are carried out again and must come to the checksums that the cluster committed, unless they compress
+/// (``RepeatedMerges``). So the archive needs no file that lived between two bases, and a restore no more space than the cluster had.
+/// Of stored files it takes only the
 /// directories: the new cluster borrows their objects.
 package struct Restore: Sendable {
   package struct Timeouts: Sendable {
@@ -178,6 +179,7 @@ package struct Restore: Sendable {
     var (rest, unusable) = (chain.route(through: backup.pieces)[...], Set<String>())
     var (done, all): (UInt64, UInt64) = (0, rest.map(\.bytes).reduce(0, &+))
     var faults: [ObjectFault] = []
+    var merges = RepeatedMerges()
     while !chain.isComplete {
       try Task.checkCancellation()
       guard !rest.isEmpty else {
@@ -201,7 +203,7 @@ package struct Restore: Sendable {
           break
         }
         let entries = try chain.accept(result.get(), of: index.key(piece.name))
-        try await append(entries[...], to: log, keeper, from: backup.base, &fileFaults)
+        try await append(entries[...], to: log, keeper, from: backup.base, &merges, &fileFaults)
         done += piece.bytes
         progress(done, all)
       }
@@ -227,7 +229,7 @@ package struct Restore: Sendable {
 
   private func append(
     _ entries: ArraySlice<RecordBatch>, to log: Log, _ keeper: FileKeeper, from base: ArchiveIndex.Base,
-    _ faults: inout Faults
+    _ merges: inout RepeatedMerges, _ faults: inout Faults
   ) async throws {
     var rest = entries
     while !rest.isEmpty {
@@ -235,7 +237,7 @@ package struct Restore: Sendable {
       // A merge that is pending at the end of the base gets its stored inputs only before the entry that finishes it.
       let stop = rest.firstIndex { $0.kind == .mergeChange || $0.index.advanced(by: 1) == base.entries.upperBound }
       let last = stop ?? rest.endIndex - 1
-      try log.append(Array(rest[...last]))
+      try log.append(rest[..<last] + [merges.adapt(rest[last], to: log.derivedState.manifest, keeper)])
       rest = rest[(last + 1)...]
       if log.acceptedEnd.nextIndex >= base.entries.upperBound { try await settle(log, keeper, &faults) }
     }

@@ -24,7 +24,8 @@ import Testing
   private func compact(_ batches: [TopicBatch]) throws -> [ByteBuffer] {
     let compaction = MergeJob.Compaction(end: batches[batches.count - 1].nextOffset, tombstoneEnd: Offset(0))
     var survivors = Survivors(
-      try Compactor(compaction, from: Offset(0), maximumKeys: 9) { _ in batches }, from: Offset(0))
+      try Compactor(compaction, from: Offset(0), maximumKeys: 9) { _ in batches }, from: Offset(0),
+      method: .uncompressedRemainders)
     return try
       (batches.flatMap { try survivors.take(MergedBatch(contents: .topic($0), appendTime: Self.time)) }
       + survivors.flush()).map(\.batch.buffer)

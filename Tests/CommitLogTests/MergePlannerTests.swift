@@ -81,7 +81,7 @@ import Testing
     #expect(try plan([(TopicSettings(), 500)]) == "")
     #expect(try plan([(Self.brief, 900)]) == "starts t1:40, needed 41")
     #expect(try plan([(TopicSettings(retentionBytes: 1801), 900)]) == "starts t1:20, needed 21")
-    #expect(try plan([(TopicSettings(), 900)]) { $0.retention.maximumBytes = 1801 } == "starts t1:30, needed 31")
+    #expect(try plan([(TopicSettings(), 900)]) { $0.retention.maximumBytes = 1801 } == "starts t1:20, needed 21")
   }
 
   @Test func `The outlook of a record reaches 1 before the planner deletes it`() throws {
@@ -124,7 +124,7 @@ import Testing
     for policy in [RetentionPolicy(maximumAge: .seconds(86_400)), RetentionPolicy(maximumBytes: 1)] {
       #expect(
         try plan([(Self.forever, 1), (TopicSettings(), 900)]) { $0.retention = policy }
-          == "starts t2:40, needed 1; merge 1..<41")
+          == "starts t2:40, needed 1; merge 1..<\(policy.maximumBytes == nil ? 41 : 11)")
     }
   }
 

@@ -25,14 +25,16 @@ final class TieredLog {
   private let fileSystem: any FileSystem
 
   /// Topic and partition `n` have the settings at `n - 1`.
-  init(_ topics: [TopicSettings], fileSystem: any FileSystem = DiskFileSystem()) throws {
+  init(
+    _ topics: [TopicSettings], version: ClusterVersion = .version3, fileSystem: any FileSystem = DiskFileSystem()
+  ) throws {
     self.fileSystem = fileSystem
     directory = try TemporaryDirectory()
     configuration.remoteCache.chunkBytes = Self.chunkBytes
     log = try Log(directory: directory.path, configuration: configuration, fileSystem: fileSystem)
     limits.tiering = TierPolicy(localBytes: 1 << 30, segmentBytes: 1 << 20)
     limits.pressure = .low
-    try append([RecordBatch(clusterVersion: .version3)])
+    try append([RecordBatch(clusterVersion: version)])
     for (number, settings) in zip(UInt64(1)..., topics) {
       try change(
         .create(id: TopicID(high: 0, low: number), name: TopicName("t\(number)"), partitions: 1, settings: settings))
@@ -80,10 +82,15 @@ final class TieredLog {
     return survey
   }
 
+  func plan() throws -> MergePlanner.Plan {
+    _ = try surveyed()
+    return try survey.plan(with: FileKeeper(log), limits, now: now)
+  }
+
   /// Does what a leader and its replica would, until nothing is left to do.
   func settle() throws {
     let keeper = FileKeeper(log)
-    while case let entries = MergePlanner(try surveyed(), limits, now: now).plan.entries, !entries.isEmpty {
+    while case let entries = try plan().entries, !entries.isEmpty {
       try append(entries)
       if case .download(let files) = try keeper.keep(log.derivedState) {
         for file in files {

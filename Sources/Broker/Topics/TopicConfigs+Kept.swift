@@ -90,6 +90,8 @@ extension TopicConfigs {
   package static func documentation(of name: String, largestBatch: String) -> String? {
     switch name {
     case Name.largestBatch: "Applies up to the cluster's limit of \(largestBatch) bytes."
+    case TopicSettings.segmentTimeName:
+      "A compacted partition of up to 8 MiB is compacted after this time. It has no other effect."
     case Name.minimumInSync: "Without effect: every write waits for a quorum of the voters."
     default: hasEffect(name) ? nil : "Without effect: ProgLog only keeps the value."
     }

@@ -30,6 +30,8 @@ extension Log {
     /// A read in another place costs a disk as much as reading on for so many bytes. Network volumes allow one
     /// operation for every 40 to 120 kB. Simulations use less, to fit their small segments.
     package var seekBytes = 64 << 10
+    /// The level at which merges compress; nil: each codec's usual one. Tests set it to stand for another version of a codec.
+    package var compressionLevel: Int32?
     /// The limits of the cache for records that are read from object storage.
     package var remoteCache = ChunkCache.Limits()
     /// The offset of the first record of a new log. A log that exists keeps its own.

@@ -108,8 +108,8 @@ struct Compactor {
 
 /// Makes batches of what compaction leaves.
 ///
-/// A batch that loses nothing keeps its records as they are. The rest of others is joined and not compressed, for another version
-/// of a codec could make other bytes. Either is no longer part of a transaction, so that markers can go.
+/// A batch that loses nothing keeps its records as they are. The rest of a compressed one is compressed again if the merge's
+/// method allows that, and all other rests are joined. None is part of a transaction any more, so that markers can go.
 struct Survivors {
   typealias Kept = (batch: MergedBatch, tombstone: Offset?)
 
@@ -126,9 +126,16 @@ struct Survivors {
 
   private let compactor: Compactor
   private let start: Offset
+  private let method: MergeJob.Method
+  private let compressionLevel: Int32?
   private var joined: Joined?
 
-  init(_ compactor: Compactor, from start: Offset) { (self.compactor, self.start) = (compactor, start) }
+  init(_ compactor: Compactor, from start: Offset, method: MergeJob.Method, compressionLevel: Int32? = nil) {
+    self.compactor = compactor
+    self.start = start
+    self.method = method
+    self.compressionLevel = compressionLevel
+  }
 
   /// - Returns: the batches that are complete now.
   mutating func take(_ merged: MergedBatch) throws -> [Kept] {
@@ -143,10 +150,15 @@ struct Survivors {
       let offset = batch.baseOffset.advanced(by: frame.offsetDelta)
       if offset >= start, compactor.keeps(frame, in: bytes, at: offset) { kept.append(frame) }
     }
-    guard kept.count < batch.count else {
+    let isWhole = kept.count == batch.count
+    if isWhole || (method == .keptCodecs && batch.codec != .none && !PlantedSpaceFault.remaindersUncompressed.isPlanted)
+    {
+      guard let rest = try isWhole ? batch : batch.keeping(kept, of: records, level: compressionLevel) else {
+        return []
+      }
       let tombstone = kept.first(where: \.isTombstone).map { batch.baseOffset.advanced(by: $0.offsetDelta) }
       return flush() + [
-        (MergedBatch(contents: .topic(batch.outsideTransaction), appendTime: merged.appendTime), tombstone)
+        (MergedBatch(contents: .topic(rest.outsideTransaction), appendTime: merged.appendTime), tombstone)
       ]
     }
     return records.withUnsafeReadableBytes { bytes in

@@ -62,6 +62,11 @@ package struct DiskSpace: Hashable, Sendable {
   /// The number of bytes that one merge may write. Producers go on writing meanwhile.
   package var mergeBytes: UInt64 { freeBytes - min(freeBytes / 8, segmentBytes) }
 
+  /// The number of bytes that a merge may add to the disk for good. Space stays ample then, and a quarter stays free.
+  package var spareBytes: UInt64 {
+    freeBytes - min(freeBytes, max(requiredBytes + requiredBytes / 2, totalBytes / Self.requiredShare))
+  }
+
   /// The size of a ``MergeReserve`` with which one segment can be merged, or a file of which a quarter can go; 0 if the disk is too
   /// small for one.
   ///

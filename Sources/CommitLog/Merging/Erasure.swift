@@ -12,6 +12,8 @@ package struct Erasure: Sendable {
     var index: LogIndex
     /// As of `index`. Compaction is to reach these ends.
     var topics: TopicTable
+    /// The jobs that were finished by then.
+    var finishedJobs: [PartitionNumber: [Range<Offset>]] = [:]
     /// Entries before this are merged in any case: another member has them in one segment with removed records.
     var forcedBefore = LogIndex(0)
     var waitsForReaders = true
@@ -51,6 +53,8 @@ package struct Erasure: Sendable {
     var lastHeld: Timestamp?
     var isMerging = true
     var remainingBytes: UInt64?
+    /// Only these topics are left, and they cannot be compacted for now.
+    var blockedTopics: [String] = []
     /// Once the merges are done: a disk that begins here and has these files has no removed records.
     var result: (neededFrom: LogIndex, generation: LogIndex)?
     var unfinishedMembers: [String] = []
@@ -82,7 +86,7 @@ package struct Erasure: Sendable {
   /// When the next sweep begins without a request.
   package var nextStart: Timestamp? { schedule.map { lastStart.advanced(by: $0.sweepInterval) } }
 
-  /// Begins a sweep if it is time. One that only waits for members gives way, so that a member that is down holds up no other.
+  /// Begins a sweep if it is time. One that only waits for members or for blocked topics gives way, so that they hold up no other.
   ///
   /// - Parameter requested: an administrator wants what was removed before this entry erased.
   package mutating func advance(
@@ -93,8 +97,9 @@ package struct Erasure: Sendable {
     let isRequested = requested > max(erasedIndex, sweep?.target.index ?? erasedIndex)
     // After the clock has gone back, nothing tells how long ago the last sweep began.
     let isDue = nextStart.map { $0 <= now || lastStart > now.believable } == true
-    if isRequested || (target == nil && isDue) {
+    if isRequested || (isDue && (target == nil || sweep?.blockedTopics.isEmpty == false)) {
       sweep = Sweep(target: Target(index: committed.end.nextIndex, topics: committed.state.topics), start: now)
+      sweep?.target.finishedJobs = committed.state.removableJobs
       sweep?.target.purgesTopics = isRequested
       sweep?.target.requestedAt = requestedAt
       lastStart = now
@@ -107,8 +112,9 @@ package struct Erasure: Sendable {
   }
 
   /// - Parameter remainingBytes: of a plan for ``target`` that was made by `state`.
-  package mutating func planned(remainingBytes: UInt64, by state: DerivedState) {
+  package mutating func planned(remainingBytes: UInt64, blockedTopics: [String] = [], by state: DerivedState) {
     guard var sweep, sweep.isMerging else { return }
+    sweep.blockedTopics = blockedTopics
     (sweep.remainingBytes, sweep.isMerging) = (remainingBytes, remainingBytes > 0)
     if !sweep.isMerging, sweep.result == nil { sweep.result = (state.topics.neededFrom, state.manifest.generation) }
     self.sweep = sweep
@@ -138,7 +144,14 @@ package struct Erasure: Sendable {
   package var progress: String? {
     guard let sweep else { return nil }
     guard sweep.isMerging else { return "waiting for " + sweep.unfinishedMembers.joined(separator: ", ") }
+    if let obstacle { return obstacle }
     return sweep.remainingBytes.map { "merging: \(($0 + (1 << 20) - 1) >> 20) MiB to go" } ?? "planning"
+  }
+
+  private var obstacle: String? {
+    guard let topics = sweep?.blockedTopics, let first = topics.first else { return nil }
+    return "topic \(first)\(topics.count > 1 ? " and \(topics.count - 1) more" : "") cannot be compacted, because its "
+      + "merges fail or lack disk space: see the leader's log, and free space or enlarge the disks"
   }
 
   /// Why removed records may be on a disk after their deadline. The same text for as long as the cause lasts.
@@ -150,7 +163,8 @@ package struct Erasure: Sendable {
     }
     return isHeld
       ? "the hold keeps removed records on the disks: 'logctl cluster resume' ends it"
-      : "merges have not yet taken removed records off the disks: check the free space in 'logctl log status', or raise "
+      : obstacle
+        ?? "merges have not yet taken removed records off the disks: check the free space in 'logctl log status', or raise "
         + "--merge-rate"
   }
 }

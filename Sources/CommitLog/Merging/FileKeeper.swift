@@ -38,7 +38,7 @@ package final class FileKeeper: Sendable {
     var indexed: LogIndex?
   }
 
-  private let log: Log
+  let log: Log
   private let state = Mutex(State())
   private let keys = Mutex(KeyCache())
 
@@ -87,11 +87,46 @@ package final class FileKeeper: Sendable {
     state.withLock { ($0.report.point, $0.report.outcome, $0.rewrite) = (point.index, .failed(why), nil) }
   }
 
+  /// Takes another member's result of a merge in place of this replica's own. Its files must have been copied.
+  ///
+  /// - Throws: if they have other records, and not just other bytes.
+  package func adopt(_ files: [MergedFile], of point: MergePoint) throws {
+    let report = state.withLock { $0.report }
+    guard report.point == point.index, case .made(let own) = report.outcome,
+      try log.merged.checksumOfRecords(in: files.filter { !own.contains($0) })
+        == log.merged.checksumOfRecords(in: own.filter { !files.contains($0) })
+    else { throw LogError.elsewhere(why: "its own result of merge \(point.index) has other records") }
+    state.withLock { $0.report.outcome = .made(files) }
+  }
+
+  /// Tries a merge that is only planned, without writing it.
+  ///
+  /// - Parameter end: the first entry that `planned` lacks.
+  func measure(
+    _ job: MergeJob, _ planned: DerivedState, before end: LogIndex, _ pace: @escaping (Int) throws -> Void
+  ) throws -> Expansion {
+    // The cache of keys must take the real merge for a later one.
+    let point = MergePoint(job, at: LogIndex(end.rawValue - 1), planned.topics)
+    var merger = Merger(point, files: planned.manifest.files, stored: planned.manifest.stored, in: log, pace: pace)
+    do { return try withKeys { try merger.measure(keys: &$0) } } catch {
+      log.noteDamage(error)
+      throw error
+    }
+  }
+
   /// The files of the ``rewrite`` are in this folder.
   package func rewriteWasUploaded(to folder: RemoteFolder) { state.withLock { $0.rewrite?.folder = folder } }
 
   /// Later merges go on without this input. Their results then differ from the committed ones only if it had live records.
   package func giveUp(_ file: MergedFile) { state.withLock { _ = $0.lost.insert(file) } }
+
+  /// Returns this replica's result of the merge, if it has made one from all inputs.
+  func result(of point: MergePoint) -> [MergedFile]? {
+    state.withLock { state in
+      guard state.report.point == point.index, case .made(let files) = state.report.outcome else { return nil }
+      return state.lost.isDisjoint(with: point.job.files) ? files : nil
+    }
+  }
 
   private func isToCarryOut(_ point: MergePoint, of manifest: Manifest, leads: Bool) -> Bool {
     let report = state.withLock { $0.report }
@@ -141,20 +176,22 @@ package final class FileKeeper: Sendable {
     state.withLock { $0.report.completeAt = committed.manifest.generation }
   }
 
+  /// The cache is moved out, because a table that is held twice is copied when it grows. A failure drops it.
+  private func withKeys<Result>(_ body: (inout KeyCache) throws -> Result) rethrows -> Result {
+    var cache = keys.withLock { exchange(&$0, with: KeyCache()) }
+    let result = try body(&cache)
+    keys.withLock { [cache] in $0 = cache }
+    return result
+  }
+
   private func merge(_ point: MergePoint, _ manifest: Manifest, isRewrite: Bool, _ pace: @escaping (Int) throws -> Void)
   {
     var point = point
     point.job.files.removeAll(where: state.withLock { $0.lost }.contains)
     var merger = Merger(point, files: manifest.filesAtPoint, stored: manifest.stored, in: log, pace: pace)
     let outcome: FileReport.Outcome
-    // Moved out: held twice, a table would be copied when it grows. A failure drops it.
-    var cache = keys.withLock { keys in
-      defer { keys = KeyCache() }
-      return keys
-    }
     do {
-      outcome = .made(try merger.run(keys: &cache))
-      keys.withLock { [cache] in $0 = cache }
+      outcome = .made(try withKeys { try merger.run(keys: &$0) })
     } catch {
       log.noteDamage(error)
       outcome = .failed("\(error)")

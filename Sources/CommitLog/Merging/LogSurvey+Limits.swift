@@ -8,7 +8,7 @@ extension LogSurvey {
   private static let surplusShare: UInt64 = 4
   /// The number of bytes that one survey may read. The rest waits for the next survey, which the new start offsets
   /// trigger.
-  private static let budgetBytes: UInt64 = 256 << 20
+  static let budgetBytes: UInt64 = 256 << 20
   private static let readBytes = 1 << 20
 
   func findStartsBySize(in log: Log) -> [PartitionNumber: Offset] {

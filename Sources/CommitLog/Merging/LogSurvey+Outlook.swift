@@ -21,7 +21,7 @@ extension LogSurvey {
     of wanted: [PartitionNumber: Set<Offset>], by cluster: RetentionPolicy, now: Timestamp
   ) -> [PartitionNumber: [Offset: RecordOutlook]] {
     guard !wanted.isEmpty else { return [:] }
-    let sharedBytes = cluster.maximumBytes == nil ? [:] : sharedBytesFromEachEnd
+    let sharedBytes = cluster.maximumBytes == nil ? [:] : sharedBytesFromEachStart
     var outlooks: [PartitionNumber: [Offset: RecordOutlook]] = [:]
     for (number, history) in PartitionHistories(self) {
       guard let offsets = wanted[number] else { continue }
@@ -36,7 +36,7 @@ extension LogSurvey {
         var ratio = history.settings.keptBytes.map { Double(own) / Double(max($0, 1)) } ?? 0
         if history.settings.followsCluster, let limit = cluster.maximumBytes {
           // The segment that is being written is never deleted for its size, so the other records in it push nothing out yet.
-          let shared = source == .tail ? own : sharedBytes[Self.end(of: run, in: source)] ?? own
+          let shared = source == .tail ? own : sharedBytes[run.times.lowerBound] ?? own
           ratio = Double(shared) / Double(max(limit, 1))
         }
         outlooks[number, default: [:]][offset] = RecordOutlook(
@@ -44,25 +44,5 @@ extension LogSurvey {
       }
     }
     return outlooks
-  }
-
-  /// A span counts at its start, where it can only make a limit delete too little for now, and never too much.
-  private static func end(of run: Run, in source: PartitionHistory.Source) -> Timestamp {
-    source == .span ? run.times.lowerBound : run.times.upperBound
-  }
-
-  /// For each time at which runs end, the size of those and all later runs. Only the partitions that share the
-  /// cluster's size limit count.
-  var sharedBytesFromEachEnd: [Timestamp: UInt64] {
-    var bytesByEnd: [Timestamp: UInt64] = [:]
-    for (_, history) in PartitionHistories(self) where history.settings.followsCluster {
-      for (run, source) in history.runs { bytesByEnd[Self.end(of: run, in: source), default: 0] += run.bytes }
-    }
-    var sum: UInt64 = 0
-    for (end, bytes) in bytesByEnd.sorted(by: { $0.key > $1.key }) {
-      sum += bytes
-      bytesByEnd[end] = sum
-    }
-    return bytesByEnd
   }
 }

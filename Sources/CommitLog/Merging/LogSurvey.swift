@@ -68,6 +68,12 @@ package struct LogSurvey: Sendable {
 
   /// For partitions that are far over their limit in bytes, the offset from which just that many remain.
   var startsBySize: [PartitionNumber: Offset] = [:]
+  var cut: Cut?
+  var removableJobs: [PartitionNumber: [Range<Offset>]] = [:]
+  /// The offsets of the records in those runs of merged files that may have such jobs.
+  var recordsOfRuns: [RunID: [Range<Offset>]] = [:]
+  var hasUnreadJobs = false
+  var postponements: [PartitionNumber: Postponement] = [:]
 
   package init() {}
 

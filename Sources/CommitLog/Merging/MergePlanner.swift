@@ -10,6 +10,8 @@ package struct MergePlanner {
     package var segmentBytes: UInt64
     /// The number of bytes that a merge may write, set by the fullest disk in the quorum with the most free space.
     package var spaceBytes = UInt64.max
+    /// The part of that which may stay in use afterwards.
+    package var spareBytes = UInt64.max
     /// The pressure on that same disk.
     package var pressure = DiskSpace.Pressure.ample
     /// A follower or the archive still wants the entries from here on.
@@ -27,8 +29,10 @@ package struct MergePlanner {
     package var archivedBefore = LogIndex(.max)
     /// Whether the disks have space to spare, and no voter would have to fetch the files.
     package var allowsSorting = true
-    /// Stored files that a merge has lately failed to write again.
-    package var skippedFiles: Set<MergedFile> = []
+    /// The parts of merges that have failed lately.
+    package var skipped: Set<MergePart> = []
+    /// A merge writes one file again or takes segments, so that a failure tells which is to blame.
+    package var takesOnePart = false
     /// A member has lost its oldest segments up to this entry. It can get their records back only as merged files.
     package var lostBefore = LogIndex(0)
 
@@ -47,6 +51,15 @@ package struct MergePlanner {
     package var pause: Pause?
     /// The size of the segments and files that the erasure has yet to replace; 0: none.
     package var unerasedBytes: UInt64 = 0
+    /// The topics that the erasure cannot compact for now, if nothing else is left to do.
+    package var unerasableTopics: [String] = []
+    /// The topics of which this plan has found that compaction would enlarge them.
+    package var postponedTopics: [String] = []
+    /// A merge that is left out, because its trial has failed.
+    package var failedTrial: (job: MergeJob, why: String)?
+    package var liveBytes: UInt64 = 0
+    /// The partitions that must be compacted, whatever it costs.
+    var dueCompactions: Set<PartitionNumber> = []
   }
 
   /// A time in which planning again would find nothing to do, unless the log changes.
@@ -59,6 +72,7 @@ package struct MergePlanner {
       var limits = limits
       // No merge waits for space, so it does not matter how much there is.
       limits.spaceBytes = self.limits.spaceBytes
+      limits.spareBytes = self.limits.spareBytes
       if !hasScatteredSegments { limits.allowsSorting = self.limits.allowsSorting }
       return limits == self.limits && period.contains(now)
     }
@@ -68,13 +82,15 @@ package struct MergePlanner {
   private static let longestPause = Duration.seconds(3600)
   /// Bytes are written again once a quarter of them can go. With the space of one merge, that keeps a disk within one and a half
   /// times what is alive.
-  private static let wasteShare: UInt64 = 4
+  static let wasteShare: UInt64 = 4
   /// When disk space is low, once a sixteenth can go. When producers are refused, whatever can go is worth it.
   private static let wasteShareWhenLow: UInt64 = 16
   /// One merge writes an eighth of what is alive, and at most this many segments' worth.
   private static let (jobShare, largestJobSegments): (UInt64, UInt64) = (8, 64)
   /// The segments of one merge, and the size of the largest file. Sorting takes 24 bytes of memory for each of their batches.
   private static let segmentsAtOnce: UInt64 = 4
+  /// The cluster's limit in bytes counts a run from its first record, so one merge takes about this share of the limit at most.
+  private static let clusterLimitShare: UInt64 = 8
   /// Segments wait for whoever wants them until there are this many.
   private static let waitingSegments = 16
   /// Each takes the event loop time that grows with all tables.
@@ -91,8 +107,9 @@ package struct MergePlanner {
   /// The totals of one file or segment. Sizes are in bytes.
   private struct Tally {
     var live: UInt64 = 0
-    /// The part of `live` that compaction should process.
+    /// The part of `live` that compaction should process, and that finished jobs take.
     var dirty: UInt64 = 0
+    var finishedJobs: [(partition: PartitionNumber, offsets: [Range<Offset>])] = []
     var partitions: [PartitionNumber] = []
     /// A topic's settings ask for compaction by now, whatever it costs.
     var isOverdue = false
@@ -127,6 +144,10 @@ package struct MergePlanner {
   private var placement: [PartitionNumber: (stored: UInt64, local: UInt64)] = [:]
   private var marks: [PartitionNumber: CleanMark] = [:]
   private var compactions: [PartitionNumber: MergeJob.Compaction] = [:]
+  private var dueCompactions: Set<PartitionNumber> = []
+  /// The compactions that wait although they are due, and those of them that an erasure needs.
+  private var hasBlockedCompaction = false
+  private var unerasable: [PartitionNumber: UInt64] = [:]
   private var tallies: [PartitionHistory.Source: Tally] = [:]
 
   private var topics: TopicTable { survey.state.topics }
@@ -134,7 +155,7 @@ package struct MergePlanner {
 
   package init(_ survey: LogSurvey, _ limits: Limits, now: Timestamp) {
     (self.survey, self.limits, self.now) = (survey, limits, now)
-    let crowdedOut = crowdedOut
+    let crowdedOut = limits.retention.maximumBytes.flatMap(survey.timeOfCut)
     let finished = survey.state.finishedOffsets
     for (index, file) in survey.files.enumerated() where file.summarized.count > 0 {
       tallies[.file(index)] = Tally(
@@ -148,6 +169,12 @@ package struct MergePlanner {
   }
 
   package var plan: Plan {
+    var plan = proposal
+    plan.liveBytes = liveBytes
+    return plan
+  }
+
+  private var proposal: Plan {
     let purges = purges
     // A topic's records count as live until its purge, so a sweep must not end before that, also not during a hold.
     let unpurgedBytes: UInt64 = purges.isEmpty ? 0 : 1
@@ -182,13 +209,15 @@ package struct MergePlanner {
       // First, for any entry before it would make the segment young again.
       entries.insert(.mergeChange(.endSegment, timestamp: now), at: 0)
     }
-    var waitsForSpace = false
+    var waitsForSpace = hasBlockedCompaction || survey.hasUnreadJobs
     let waitsForCalm = hasScatteredSegments && SortPolicy.isBusy(survey.segments, now: now)
     let changes: [MergeChange?] = [marks.isEmpty ? nil : .mark(marks), next.job(&waitsForSpace).map { .begin($0) }]
     entries += changes.compactMap { change in change.map { .mergeChange($0, timestamp: now) } }
     return Plan(
       entries: entries, deletions: deletions, pause: entries.isEmpty && !waitsForSpace && !waitsForCalm ? pause : nil,
-      unerasedBytes: next.unerasedBytes)
+      unerasedBytes: next.unerasedBytes,
+      unerasableTopics: entries.isEmpty ? topics.names(of: unerasable.keys).map(\.topic.rawValue) : [],
+      dueCompactions: next.dueCompactions)
   }
 
   /// Tiering goes on, or the disks would fill. Its merges move no start and compact nothing, so every record stays readable.
@@ -231,14 +260,7 @@ package struct MergePlanner {
       let stored = history.runs.reduce(0) { $0 + (isStored($1.source) ? $1.run.bytes : 0) }
       placement[number] = (stored, history.bytes - stored)
     }
-    if history.settings.needsKeys, history.isWhole, history.storedEnd == nil, let partition = topics.partition(number) {
-      compactions[number] = MergeJob.Compaction(
-        end: history.cleanableEnd(stableEnd: survey.state.transactions.stableEnd(of: partition), now: now),
-        tombstoneEnd: history.tombstoneEnd(by: mark(of: number), now: now))
-      marks[number] = history.nextMark(after: mark(of: number), now: now)
-    }
     for source in history.setBackSources { tallies[source, default: Tally()].followsSetBack = true }
-    let supersededBefore = limits.erasure?.topics.partition(number)?.nextOffset ?? Offset(0)
     for (run, source) in history.runs where source != .span {
       tallies[source, default: Tally()].live += run.bytes
       tallies[source]?.partitions.append(number)
@@ -246,14 +268,50 @@ package struct MergePlanner {
       if history.settings.needsKeys, case .file(let index) = source, survey.files[index].isStored {
         tallies[source]?.mustReturn = true
       }
-      guard let compaction = compactions[number] else { continue }
-      let isUncompacted = run.cleanedThrough < supersededBefore
-      if isUncompacted, source == .tail { tallies[source]?.needsErasing = true }
-      if let first = run.firstTombstone, first < compaction.tombstoneEnd { tallies[source]?.isOverdue = true }
-      guard let backlog = history.backlog(of: run, before: compaction.end) else { continue }
-      if isUncompacted, run.bytes > 0 { tallies[source]?.needsErasing = true }
-      if backlog.bytes * Self.wasteShare >= history.bytes { tallies[source]?.dirty += run.bytes }
-      if backlog.since < history.compactionDeadline(now: now) { tallies[source]?.isOverdue = true }
+    }
+    if history.settings.needsKeys { tallyCompaction(history, of: number) } else { tallyJobs(history, of: number) }
+  }
+
+  private mutating func tallyCompaction(_ history: PartitionHistory, of number: PartitionNumber) {
+    guard history.isWhole, history.storedEnd == nil, let partition = topics.partition(number) else { return }
+    let compaction = MergeJob.Compaction(
+      end: history.cleanableEnd(stableEnd: survey.state.transactions.stableEnd(of: partition), now: now),
+      tombstoneEnd: history.tombstoneEnd(by: mark(of: number), now: now))
+    marks[number] = history.nextMark(after: mark(of: number), now: now)
+    let erasedBefore = limits.erasure?.topics.partition(number)?.nextOffset ?? Offset(0)
+    let needs = history.runs.map {
+      history.need(of: $0.run, in: $0.source, for: compaction, erasedBefore: erasedBefore, now: now)
+    }
+    let isDue = needs.contains { $0.isOverdue || $0.needsErasing }
+    if limits.skipped.contains(.compaction(number))
+      || survey.postponements[number]?.holds(for: history, before: compaction.end, isDue: isDue, limits) == true
+    {
+      hasBlockedCompaction = hasBlockedCompaction || isDue
+      if needs.contains(where: \.needsErasing) { unerasable[number] = history.bytes }
+      return
+    }
+    compactions[number] = compaction
+    if isDue { dueCompactions.insert(number) }
+    for ((run, source), need) in zip(history.runs, needs) {
+      if need.isWorthwhile { tallies[source]?.dirty += run.bytes }
+      if need.isOverdue { tallies[source]?.isOverdue = true }
+      if need.needsErasing { tallies[source]?.needsErasing = true }
+    }
+  }
+
+  private mutating func tallyJobs(_ history: PartitionHistory, of number: PartitionNumber) {
+    guard survey.removableJobs[number] != nil else { return }
+    // The topic's own age keeps finished jobs for longer.
+    let youngest = history.expiry(by: limits.retention, now: now)
+    for (run, source) in history.runs where source != .span {
+      guard youngest.map({ history.retentionTimes(of: run).upperBound < $0 }) ?? true,
+        let jobs = survey.jobs(in: run, of: source)
+      else { continue }
+      tallies[source]?.dirty += jobs.finishedBytes(of: run)
+      tallies[source]?.finishedJobs.append((number, jobs.finished))
+      if let erased = limits.erasure?.finishedJobs[number], !jobs.finished.intersection(erased).isEmpty {
+        tallies[source]?.needsErasing = true
+      }
     }
   }
 
@@ -300,7 +358,7 @@ package struct MergePlanner {
     let unread = max(manifest.bytes, known) - known
     let sizes: [UInt64] =
       survey.segments.prefix(last + 1).map(\.bytes) + files.map { survey.files[$0].file.bytes }
-    return sizes.reduce(unread, +)
+    return (sizes + unerasable.values).reduce(unread + (survey.hasUnreadJobs ? 1 : 0), +)
   }
 
   // MARK: Retention
@@ -342,10 +400,11 @@ package struct MergePlanner {
         found.append((end, .size(limit: limit)))
       }
     }
-    if history.settings.followsCluster, let limit = limits.retention.maximumBytes,
-      let run = crowdedOut.flatMap(history.lastRun(before:))
-    {
-      found.append((run.offsets.upperBound, .clusterSize(limit: limit)))
+    if history.settings.followsCluster, let limit = limits.retention.maximumBytes, let crowdedOut {
+      let withinRun = survey.cut?.time == crowdedOut ? survey.cut?.starts[number] : nil
+      for case let end? in [history.lastRun(upTo: crowdedOut)?.offsets.upperBound, withinRun] {
+        found.append((end, .clusterSize(limit: limit)))
+      }
     }
     return found.max { $0.end < $1.end }
   }
@@ -394,12 +453,6 @@ package struct MergePlanner {
     return .moveStarts(log: log, index: max(index ?? topics.neededFrom, topics.neededFrom), partitions: starts)
   }
 
-  /// Runs that ended before this time must go for the rest to fit the cluster's limit in bytes.
-  private var crowdedOut: Timestamp? {
-    guard let limit = limits.retention.maximumBytes else { return nil }
-    return survey.sharedBytesFromEachEnd.filter { $0.value > limit }.keys.max()?.advanced(by: .microseconds(1))
-  }
-
   // MARK: Merging
 
   /// A cluster with `log` alone frees whole segments, and needs no merge for it.
@@ -408,7 +461,7 @@ package struct MergePlanner {
   /// Refused producers do not fill the last segment, so what was deleted in it would stay.
   private var isTailWasteful: Bool {
     guard pressure == .short, let tail = survey.segments.last else { return false }
-    return tail.recordBytes > tallies[.tail]?.live ?? 0
+    return tail.recordBytes > tallies[.tail]?.live ?? 0 || tallies[.tail]?.finishedJobs.isEmpty == false
   }
 
   /// Retention begins with a promotion, and only a merge gives copied batches their age.
@@ -443,16 +496,18 @@ package struct MergePlanner {
   }
 
   private var emptyJob: MergeJob {
-    MergeJob(
+    var job = MergeJob(
       entries: topics.neededFrom..<topics.neededFrom, appendTimes: now...now, now: now,
       fileBytes: limits.tiering?.fileBytes ?? min(budget, Self.segmentsAtOnce * limits.segmentBytes),
       maximumKeys: limits.maximumKeys)
+    job.method = MergeJob.Method(survey.state.clusterVersion)
+    return job
   }
 
   /// By themselves and last, because they need the store and free no disk space.
   private func jobOfStoredFiles(_ waitsForSpace: inout Bool) -> MergeJob? {
     var (job, needed) = (emptyJob, UInt64(0))
-    for (index, file) in survey.files.enumerated() where file.isStored && !limits.skippedFiles.contains(file.file) {
+    for (index, file) in survey.files.enumerated() where file.isStored && !limits.skipped.contains(.file(file.file)) {
       guard let tally = tallies[.file(index)], needed < job.fileBytes,
         tally.needsErasing || tally.mustReturn
           || (tally.live < file.recordBytes && tally.live * Self.liveShareOfStored <= file.recordBytes)
@@ -471,10 +526,12 @@ package struct MergePlanner {
   private func job(under pressure: DiskSpace.Pressure, _ waitsForSpace: inout Bool) -> MergeJob? {
     var job = emptyJob
     var written: UInt64 = 0
+    var rangeCount = 0
     func take(_ sources: [PartitionHistory.Source], within limit: UInt64) -> Bool {
       let taken = sources.compactMap { tallies[$0] }
       let bytes = taken.reduce(0) { $0 + $1.live }
-      guard bytes == 0 || written < limit else { return false }
+      // A merge that is full of jobs' ranges would only copy the next file.
+      guard bytes == 0 || (written < limit && rangeCount < MergeJob.maximumJobRanges) else { return false }
       guard bytes == 0 || written + bytes <= limits.spaceBytes else {
         waitsForSpace = true
         return false
@@ -482,6 +539,13 @@ package struct MergePlanner {
       written += bytes
       if taken.contains(where: \.followsSetBack) { job.keepRunsApart() }
       for number in taken.lazy.flatMap(\.partitions) { job.compactions[number] = compactions[number] }
+      for (number, offsets) in taken.lazy.flatMap(\.finishedJobs) where rangeCount < MergeJob.maximumJobRanges {
+        let fitting = offsets.prefix(MergeJob.maximumJobRanges - rangeCount)
+        rangeCount += fitting.count
+        // Files are taken in the order of their making, which need not be that of their offsets.
+        let place = job.finishedJobs[number]?.sortedIndex { $0.upperBound <= offsets[0].lowerBound } ?? 0
+        job.finishedJobs[number, default: []].insert(contentsOf: fitting, at: place)
+      }
       return true
     }
     // Lost segments are merged by themselves, because fewer members than a quorum may make the result.
@@ -492,8 +556,11 @@ package struct MergePlanner {
       return job
     }
     for indices in filesToMerge(smallBelow: job.fileBytes / UInt64(Self.smallFiles), under: pressure)
-    where take(indices.map { .file($0) }, within: budget) {
+    where take(indices.map { .file($0) }, within: limits.takesOnePart ? 1 : budget) {
       job.files += indices.map { survey.files[$0].file }
+    }
+    if limits.skipped.contains(.segments) || (limits.takesOnePart && !job.files.isEmpty) {
+      return job.files.isEmpty ? nil : job
     }
     let (useful, tiered) = (segmentsToMerge(under: pressure), segmentsToTier)
     var segments = job
@@ -505,11 +572,14 @@ package struct MergePlanner {
   /// Adds as many of the segments as one merge reads, and stops at the first that `take` refuses.
   private func add(_ indices: [Int], to job: inout MergeJob, if take: (Int) -> Bool) {
     var (read, offsets): (UInt64, UInt64) = (0, 0)
+    let shareOfLimit = limits.retention.maximumBytes.map { max($0 / Self.clusterLimitShare, 1) } ?? .max
     for index in indices {
       let segment = survey.segments[index]
       offsets = segment.shares.reduce(offsets) { $0 &+ segment.run(of: $1).storedOffsets }
       let isFew = read < Self.segmentsAtOnce * limits.segmentBytes
-      let fits = limits.tiering.map { read < $0.jobBytes && (isFew || offsets <= Self.offsetsAtOnce) } ?? isFew
+      let fits =
+        limits.tiering.map { read < $0.jobBytes && (isFew || offsets <= Self.offsetsAtOnce) }
+        ?? (isFew && read < shareOfLimit)
       // A merge would give the records after a step back the timestamp from before it.
       let ascends = job.entries.isEmpty || continues(job.appendTimes, with: segment.times)
       guard fits, ascends, take(index) else { break }
@@ -536,7 +606,8 @@ package struct MergePlanner {
     var small: [[Int]: [Int]] = [:]
     for (index, file) in survey.files.enumerated() {
       let tally = tallies[.file(index)] ?? Tally()
-      guard tally.isDead || !(file.isDamaged || file.isStored), !limits.skippedFiles.contains(file.file) else {
+      let isSkipped = limits.skipped.contains(.file(file.file))
+      guard tally.isDead ? !(isSkipped && file.isStored) : !(file.isDamaged || file.isStored || isSkipped) else {
         continue
       }
       let all = file.recordBytes
@@ -597,6 +668,13 @@ package struct MergePlanner {
     let bytes = archived.reduce(0) { $0 + survey.segments[$1].bytes }
     return bytes >= policy.jobBytes || limits.pressure != .ample ? archived : []
   }
+}
+
+/// Something that can make a merge fail, and that later merges can do without.
+package enum MergePart: Hashable, Sendable {
+  case file(MergedFile)
+  case compaction(PartitionNumber)
+  case segments
 }
 
 extension MergeJob {

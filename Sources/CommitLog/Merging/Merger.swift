@@ -3,7 +3,7 @@ import NIOCore
 import PlantedFaults
 import ReplicatedState
 
-/// Carries out a merge. Whoever has its inputs makes the same files of them, to the byte.
+/// Carries out a merge. Whoever has its inputs makes the same records of them, and with the same codecs the same bytes.
 struct Merger {
   /// Told of the bytes that were just read. It may wait, and ends the merge by throwing.
   typealias Pace = (Int) throws -> Void
@@ -17,6 +17,8 @@ struct Merger {
     var isCopied = false
     /// Whether those are all empty so far, and so have no time of their own.
     var isUndated = false
+
+    var bytes: UInt64 { locations.reduce(run.bytes) { $0 + UInt64($1.bytes) } }
 
     mutating func date(_ time: Timestamp) {
       for index in locations.indices { locations[index].time = time }
@@ -52,38 +54,76 @@ struct Merger {
 
   mutating func run(keys: inout KeyCache) throws -> [MergedFile] {
     keys.begin(point, files: catalog.files)
-    let maximumKeys = Int(point.job.maximumKeys)
-    let inputs = Dictionary(grouping: try fileInputs() + rawInputs(), by: \.run.partition)
+    var writer = MergedFileWriter(point, in: log.directory)
+    for (retentionClass, inputs) in try liveInputs() { try copy(inputs, in: retentionClass, keys: &keys, to: &writer) }
+    return try writer.finish()
+  }
+
+  /// Finds out how much compaction would enlarge the partitions that have compressed batches. It writes nothing.
+  mutating func measure(keys: inout KeyCache) throws -> Expansion {
+    keys.begin(point, files: catalog.files)
+    var expansion = Expansion()
+    for (retentionClass, inputs) in try liveInputs() {
+      let number = inputs[0].run.partition
+      expansion.inputBytes = inputs.reduce(expansion.inputBytes) { $0 + $1.bytes }
+      guard point.job.compactions[number] != nil else { continue }
+      var before: UInt64 = 0
+      var isCompressed = false
+      for input in inputs {
+        try forEachBatch(of: input, within: input.run.offsets) { merged in
+          before += UInt64(merged.buffer.readableBytes)
+          if case .topic(let batch) = merged.contents, batch.codec != .none { isCompressed = true }
+        }
+      }
+      guard isCompressed else { continue }
+      var after = ByteCounter()
+      try copy(inputs, in: retentionClass, keys: &keys, to: &after)
+      if after.bytes > before { expansion.growth[number] = after.bytes - before }
+    }
+    return expansion
+  }
+
+  /// Returns the runs of each partition that has any after its start, in the order of the files.
+  private mutating func liveInputs() throws -> [(retentionClass: RetentionClass, inputs: [Input])] {
+    var inputs = Dictionary(grouping: try fileInputs() + rawInputs(), by: \.run.partition)
     let order = point.partitions.sorted {
       ($0.value.retentionClass.rawValue, $0.key) < ($1.value.retentionClass.rawValue, $1.key)
     }
-    var writer = MergedFileWriter(point, in: log.directory)
-    for (number, partition) in order {
-      let live = (inputs[number] ?? []).compactMap { input in
+    return order.compactMap { number, partition in
+      let live = (inputs.removeValue(forKey: number) ?? []).compactMap { input in
         input.run.suffix(from: partition.start).map { Input(run: $0, stored: input.stored, locations: input.locations) }
       }.sorted { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }
-      guard let dirtyStart = live.map(\.run.cleanedThrough).min() else { continue }
-      let compactor = try point.job.compactions[number].map { compaction in
-        try keys.compactor(of: number, compaction, from: dirtyStart, maximumKeys: maximumKeys) { offset in
-          let batches = try log.read(number, from: offset, maximumBytes: StoreCursor.scanWindow, in: catalog)
-          try pace(batches.reduce(0) { $0 + $1.byteCount })
-          return batches
-        }
-      }
-      for input in live { try copy(input, compactor, in: partition.retentionClass, to: &writer) }
-      // In place of a missing file, segments may have given records that are gone by now.
-      if let compactor, catalog.missing.isEmpty, live.allSatisfy({ $0.run.offsets.upperBound < compactor.end }) {
-        keys.keep(compactor, of: number, maximumKeys: maximumKeys)
-      }
+      return live.isEmpty ? nil : (partition.retentionClass, live)
     }
-    return try writer.finish()
   }
 
   // MARK: Writing
 
+  /// - Parameter inputs: all runs of one partition.
+  private func copy(
+    _ inputs: [Input], in retentionClass: RetentionClass, keys: inout KeyCache, to writer: inout some RunWriter
+  ) throws {
+    guard let number = inputs.first?.run.partition, let dirtyStart = inputs.map(\.run.cleanedThrough).min() else {
+      return
+    }
+    let maximumKeys = Int(point.job.maximumKeys)
+    let compactor = try point.job.compactions[number].map { compaction in
+      try keys.compactor(of: number, compaction, from: dirtyStart, maximumKeys: maximumKeys) { offset in
+        let batches = try log.read(number, from: offset, maximumBytes: StoreCursor.scanWindow, in: catalog)
+        try pace(batches.reduce(0) { $0 + $1.byteCount })
+        return batches
+      }
+    }
+    for input in inputs { try copy(input, compactor, in: retentionClass, to: &writer) }
+    // In place of a missing file, segments may have given records that are gone by now.
+    if let compactor, catalog.missing.isEmpty, inputs.allSatisfy({ $0.run.offsets.upperBound < compactor.end }) {
+      keys.keep(compactor, of: number, maximumKeys: maximumKeys)
+    }
+  }
+
   /// A run that compaction gets only part of the way through becomes two.
   private func copy(
-    _ input: Input, _ compactor: Compactor?, in retentionClass: RetentionClass, to writer: inout MergedFileWriter
+    _ input: Input, _ compactor: Compactor?, in retentionClass: RetentionClass, to writer: inout some RunWriter
   ) throws {
     var rest: Run? = input.run
     if let compactor, input.run.isClean || compactor.end > input.run.offsets.lowerBound {
@@ -91,7 +131,9 @@ struct Merger {
       if !clean.isClean { clean.offsets = clean.offsets.lowerBound..<min(compactor.end, clean.offsets.upperBound) }
       clean.cleanedThrough = max(clean.cleanedThrough, compactor.end)
       try writer.begin(clean, in: retentionClass)
-      var survivors = Survivors(compactor, from: clean.offsets.lowerBound)
+      var survivors = Survivors(
+        compactor, from: clean.offsets.lowerBound, method: point.job.method,
+        compressionLevel: log.configuration.compressionLevel)
       try forEachBatch(of: input, within: clean.offsets) { batch in
         for kept in try survivors.take(batch) { try writer.add(kept.batch, tombstone: kept.tombstone) }
       }
@@ -100,7 +142,31 @@ struct Merger {
     }
     guard let rest else { return }
     try writer.begin(rest, in: retentionClass)
-    try forEachBatch(of: input, within: rest.offsets) { try writer.add($0, tombstone: rest.firstTombstone) }
+    let finished = point.job.finishedJobs[rest.partition]
+    try forEachBatch(of: input, within: rest.offsets) { batch in
+      guard let kept = try finished.map({ try removing($0, from: batch, start: rest.offsets.lowerBound) }) ?? batch
+      else { return }
+      try writer.add(kept, tombstone: rest.firstTombstone)
+    }
+  }
+
+  /// Markers stay, and the remaining records stay in their transactions. Returns nil if nothing is left.
+  private func removing(_ finished: [Range<Offset>], from merged: MergedBatch, start: Offset) throws -> MergedBatch? {
+    guard case .topic(let batch) = merged.contents, !batch.isControl else { return merged }
+    let live = merged.offsets.clamped(to: start..<Offset(.max))
+    let gone = [live].intersection(finished)
+    guard !gone.isEmpty else { return merged }
+    guard gone != [live] else { return nil }
+    let records = try batch.recordPayload()
+    var kept: [TopicRecordFrame] = []
+    records.forEachRecord { frame, _ in
+      let offset = batch.baseOffset.advanced(by: frame.offsetDelta)
+      if offset >= start, !gone.contains(offset: offset) { kept.append(frame) }
+    }
+    guard kept.count < batch.count else { return merged }
+    return try batch.keeping(kept, of: records, level: log.configuration.compressionLevel).map {
+      MergedBatch(contents: .topic($0), appendTime: merged.appendTime)
+    }
   }
 
   // MARK: Reading
@@ -202,4 +268,19 @@ struct Merger {
     let own = batch.maximumTimestamp < Timestamp(microseconds: 0) ? appended : batch.maximumTimestamp
     return min(max(own, previous ?? own), appended)
   }
+}
+
+/// Takes the result of a merge. ``MergedFileWriter`` explains the methods.
+private protocol RunWriter {
+  mutating func begin(_ run: Run, in retentionClass: RetentionClass) throws(LogError)
+  mutating func add(_ batch: MergedBatch, tombstone: Offset?) throws(LogError)
+}
+
+extension MergedFileWriter: RunWriter {}
+
+private struct ByteCounter: RunWriter {
+  var bytes: UInt64 = 0
+
+  func begin(_: Run, in _: RetentionClass) {}
+  mutating func add(_ batch: MergedBatch, tombstone _: Offset?) { bytes += UInt64(batch.buffer.readableBytes) }
 }

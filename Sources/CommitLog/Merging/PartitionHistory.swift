@@ -1,4 +1,5 @@
 import LogFormat
+import PlantedFaults
 import ReplicatedState
 
 /// The runs that one partition still has, and what its settings make of them.
@@ -12,6 +13,17 @@ struct PartitionHistory {
     /// The segment that is being written.
     case tail
   }
+
+  /// The reasons to compact a run.
+  struct Need {
+    var isWorthwhile = false
+    /// The topic's settings ask for compaction by now, whatever it costs.
+    var isOverdue = false
+    var needsErasing = false
+  }
+
+  /// Up to this size, compacting a partition at each `segment.ms` costs next to nothing.
+  private static let smallBytes: UInt64 = 8 << 20
 
   let settings: TopicSettings
   let start: Offset
@@ -38,6 +50,12 @@ struct PartitionHistory {
   }
 
   var bytes: UInt64 { bytesBefore[runs.count] }
+
+  /// The size of the runs that end between the two offsets.
+  func bytes(from start: Offset, before end: Offset) -> UInt64 {
+    let first = runs.sortedIndex { $0.run.offsets.upperBound <= start }
+    return bytesBefore[max(first, runs.sortedIndex { $0.run.offsets.upperBound <= end })] - bytesBefore[first]
+  }
 
   /// Takes what is new of the run: the first segment may still have what is in merged files.
   mutating func append(_ run: Run, in source: Source, datedBy ages: Ages, isSound: Bool, isStored: Bool = false) {
@@ -80,6 +98,21 @@ struct PartitionHistory {
   /// Returns the last of the oldest runs that were all appended before `expiry`.
   func lastRun(before expiry: Timestamp) -> Run? {
     lastRemovableRun { retentionTimes(of: runs[$0].run).upperBound < expiry }
+  }
+
+  /// Returns the last of the oldest runs that begin before `time`, and end by then.
+  func lastRun(upTo time: Timestamp) -> Run? {
+    if PlantedSpaceFault.wholeRunsGo.isPlanted { return lastRemovableRun { runs[$0].run.times.lowerBound <= time } }
+    return lastRemovableRun {
+      runs[$0].run.times.lowerBound < time && retentionTimes(of: runs[$0].run).upperBound <= time
+    }
+  }
+
+  /// Returns the run after those, if its first records are from before `time`.
+  func run(across time: Timestamp) -> (run: Run, source: Source)? {
+    let end = lastRun(upTo: time)?.offsets.upperBound ?? start
+    let next = runs.first { $0.run.bytes > 0 && $0.run.offsets.upperBound > end }
+    return next.flatMap { retentionTimes(of: $0.run).lowerBound < time ? $0 : nil }
   }
 
   /// As in Kafka, a limit in bytes removes a run only if the rest still has that many.
@@ -142,8 +175,23 @@ struct PartitionHistory {
     }.last?.run.offsets.upperBound ?? start
   }
 
+  /// - Parameter erasedBefore: an erasure wants the records before this offset compared with all others.
+  func need(
+    of run: Run, in source: Source, for compaction: MergeJob.Compaction, erasedBefore: Offset, now: Timestamp
+  ) -> Need {
+    let isUncompacted = run.cleanedThrough < erasedBefore
+    var need = Need(
+      isOverdue: run.firstTombstone.map { $0 < compaction.tombstoneEnd } ?? false,
+      needsErasing: isUncompacted && source == .tail)
+    guard let backlog = backlog(of: run, before: compaction.end) else { return need }
+    need.needsErasing = need.needsErasing || (isUncompacted && run.bytes > 0)
+    need.isWorthwhile = backlog.bytes * MergePlanner.wasteShare >= bytes
+    need.isOverdue = need.isOverdue || backlog.since < compactionDeadline(now: now)
+    return need
+  }
+
   /// The records before `end` that compaction has not compared a run with: their bytes, and when the first was appended.
-  func backlog(of run: Run, before end: Offset) -> (bytes: UInt64, since: Timestamp)? {
+  private func backlog(of run: Run, before end: Offset) -> (bytes: UInt64, since: Timestamp)? {
     let first = runs.sortedIndex { $0.run.offsets.upperBound <= run.cleanedThrough }
     let last = runs.sortedIndex { $0.run.offsets.upperBound <= end }
     guard first < last, let oldest = runs[first..<last].first(where: { $0.run.bytes > 0 }) else { return nil }
@@ -151,8 +199,13 @@ struct PartitionHistory {
   }
 
   /// Records appended before this must not wait for compaction any longer.
-  func compactionDeadline(now: Timestamp) -> Timestamp {
-    now.earlier(milliseconds: settings.maximumLagMilliseconds ?? TopicSettings.defaultMaximumLagMilliseconds)
+  ///
+  /// Kafka compacts a segment once `segment.ms` has ended it, and tutorials and tests rely on that.
+  private func compactionDeadline(now: Timestamp) -> Timestamp {
+    let lag = settings.maximumLagMilliseconds ?? TopicSettings.defaultMaximumLagMilliseconds
+    let segmentTime =
+      bytes <= Self.smallBytes ? settings.written[TopicSettings.segmentTimeName].flatMap { UInt64($0) } : nil
+    return now.earlier(milliseconds: min(lag, segmentTime ?? lag))
   }
 
   /// Tombstones that were marked by then have stayed long enough.

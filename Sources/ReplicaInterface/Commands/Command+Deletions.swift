@@ -27,7 +27,8 @@ extension Command {
     case .group(let name): self = .group(name, .delete)
     case .offsets(let name, let partitions): self = .group(name, .forget(partitions))
     case .transactionalID(let name): self = .transaction(name, .expire)
-    case .records, .supersededRecords, .topic, .schemas, .backups: preconditionFailure("no command expires \(subject)")
+    case .records, .supersededRecords, .jobs, .topic, .schemas, .backups:
+      preconditionFailure("no command expires \(subject)")
     }
   }
 }

@@ -2,9 +2,11 @@ package import LogFormat
 package import NIOCore
 
 extension Manifest {
-  /// The files twice, as inputs too; and for each partition a start, a compaction and a mark.
+  /// The files twice, as inputs too; and for each partition a start, a compaction and a mark. Each range of jobs may
+  /// have a partition of its own.
   package static let maximumEncodedBytes =
-    128 + 2 * 25 * maximumInlineFiles + (13 + 20 + 20) * (TopicTable.maximumPartitions + 1)
+    128 + 2 * 25 * maximumInlineFiles + (13 + 20 + 20) * (TopicTable.maximumPartitions + 1) + (8 + 16)
+    * MergeJob.maximumJobRanges
   /// A number for each file, and space for a thousand folders. A cluster has one, and one more for each restore that it borrows from.
   static let maximumStoredBytes = 4 * maximumInlineFiles + (1 << 20)
 
@@ -39,22 +41,25 @@ extension Manifest {
 }
 
 extension MergeJob {
-  /// Names how files are made of a job. Whatever changes a byte of them needs another number, and the old way must stay.
-  private static let method: UInt8 = 1
-
   fileprivate func encode(into buffer: inout ByteBuffer) {
     buffer.writeMultipleIntegers(
-      Self.method, entries.lowerBound.rawValue, entries.upperBound.rawValue, appendTimes.lowerBound.microseconds,
+      method.rawValue, entries.lowerBound.rawValue, entries.upperBound.rawValue, appendTimes.lowerBound.microseconds,
       appendTimes.upperBound.microseconds, now.microseconds, fileBytes, maximumKeys, endianness: .little)
     buffer.writeFiles(files)
     buffer.writeByPartition(compactions) {
       $0.writeMultipleIntegers($1.end.rawValue, $1.tombstoneEnd.rawValue, endianness: .little)
     }
+    guard method == .keptCodecs else { return }
+    buffer.writeByPartition(finishedJobs) { buffer, ranges in
+      buffer.writeList(ranges) {
+        $0.writeMultipleIntegers($1.lowerBound.rawValue, $1.upperBound.rawValue, endianness: .little)
+      }
+    }
   }
 
   fileprivate init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
-    let method: UInt8 = try buffer.readNumber()
-    guard method == Self.method else { throw .unknownVersion(method) }
+    let number: UInt8 = try buffer.readNumber()
+    guard let method = Method(rawValue: number) else { throw .unknownVersion(number) }
     let (first, end): (LogIndex, LogIndex) = try (buffer.readOrdinal(), buffer.readOrdinal())
     let (earliest, latest) = try (buffer.readTime(), buffer.readTime())
     guard first <= end, earliest <= latest else { throw .invalid("a merge ends before it begins") }
@@ -64,6 +69,20 @@ extension MergeJob {
     files = try buffer.readFiles()
     compactions = try buffer.readByPartition { (buffer) throws(TopicFormatError) in
       try Compaction(end: buffer.readOrdinal(), tombstoneEnd: buffer.readOrdinal())
+    }
+    self.method = method
+    guard method == .keptCodecs else { return }
+    finishedJobs = try buffer.readByPartition { (buffer) throws(TopicFormatError) in
+      var ranges: [Range<Offset>] = []
+      for _ in try buffer.readCount() {
+        let start: Offset = try buffer.readOrdinal()
+        let end: Offset = try buffer.readOrdinal()
+        guard ranges.last?.upperBound ?? start <= start, start < end else {
+          throw .invalid("the finished jobs of a merge are not in order")
+        }
+        ranges.append(start..<end)
+      }
+      return ranges
     }
   }
 }

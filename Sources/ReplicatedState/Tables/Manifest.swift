@@ -194,12 +194,28 @@ package struct MergeJob: Hashable, Sendable {
     }
   }
 
+  /// Names how files are made of a job. Whatever changes their records needs another number, and the old way must stay.
+  package enum Method: UInt8, Sendable {
+    /// The rest of a compressed batch is stored uncompressed, so everybody makes the same bytes.
+    case uncompressedRemainders = 1
+    /// The rest of a batch keeps its codec, and ``MergeJob/finishedJobs`` are removed.
+    case keptCodecs = 2
+
+    package init(_ version: ClusterVersion) { self = version.has(.keptCodecs) ? .keptCodecs : .uncompressedRemainders }
+  }
+
+  /// Every checkpoint has the last job, with 16 bytes for each range of its ``finishedJobs``.
+  package static let maximumJobRanges = 8192
+
+  package var method = Method.uncompressedRemainders
   /// Begins with the first entry that is needed; may be empty.
   package var entries: Range<LogIndex>
   /// The entries count as appended within these, whatever their leaders' clocks said.
   package var appendTimes: ClosedRange<Timestamp>
   package var files: [MergedFile]
   package var compactions: [PartitionNumber: Compaction]
+  /// The records at these offsets go, but for transaction markers. Each partition's ranges ascend.
+  package var finishedJobs: [PartitionNumber: [Range<Offset>]] = [:]
   package var now: Timestamp
   /// A file is ended when it has this many bytes.
   package var fileBytes: UInt64
@@ -220,7 +236,13 @@ package struct MergeJob: Hashable, Sendable {
   }
 
   /// Whether it only moves records from segments into files.
-  package var onlyMovesSegments: Bool { files.isEmpty && compactions.isEmpty }
+  package var onlyMovesSegments: Bool { files.isEmpty && !removesRecords }
+
+  /// Whether it can take records out of a batch.
+  package var removesRecords: Bool { !compactions.isEmpty || !finishedJobs.isEmpty }
+
+  /// Whether members whose codecs differ in version may make other bytes of the same records.
+  package var compresses: Bool { method == .keptCodecs && removesRecords }
 }
 
 /// A job, and the partitions as they were at its entry.
@@ -251,13 +273,17 @@ extension MergePoint {
     }
   }
 
-  fileprivate init(_ job: MergeJob, at index: LogIndex, _ topics: TopicTable) {
+  package init(_ job: MergeJob, at index: LogIndex, _ topics: TopicTable) {
     self.init(index: index, job: job, partitions: [.log: Partition(start: topics.logStart, retentionClass: .cluster)])
     for partition in topics.partitions where partition.startOffset < partition.nextOffset {
       guard let topic = topics.topic(of: partition.number) else { continue }
       partitions[partition.number] = Partition(start: partition.startOffset, retentionClass: .of(topic.settings))
     }
     self.job.compactions = job.compactions.filter { partitions[$0.key]?.retentionClass == .compacted }
+    // Without the newest record of a key, an older one would count again.
+    self.job.finishedJobs = job.finishedJobs.filter {
+      partitions[$0.key].map { $0.retentionClass != .compacted } == true
+    }
   }
 }
 

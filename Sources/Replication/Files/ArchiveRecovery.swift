@@ -14,6 +14,8 @@ struct ArchiveRecovery {
   /// Each attempt lists the whole archive, and a damaged object may keep a recovery waiting for hours.
   private static let retryPause = Duration.seconds(2)
   private static let pollInterval = Duration.milliseconds(10)
+  /// The marker has this content once ``RepeatedMerges/hasOwnFiles`` is true, and is empty before.
+  private static let ownFilesMark = Array("own files\n".utf8)
 
   let files: NodeFiles
   let need: Replica.ArchiveNeed
@@ -21,7 +23,7 @@ struct ArchiveRecovery {
 
   private var replica: Replica { files.replica }
 
-  /// An empty file at this path says that the log is a survivor's, and has an archive. After a restart nothing else does:
+  /// A file at this path says that the log is a survivor's, and has an archive. After a restart nothing else does:
   /// the archive's entries may have removed the node from the members, and its settings may have changed.
   static func markerPath(of log: Log) -> String { log.path + "/archive-recovery" }
 
@@ -49,16 +51,22 @@ struct ArchiveRecovery {
   }
 
   private func read(_ store: any ObjectStore) async throws {
-    if need.takesEntries {
-      try await files.runBlocking {
-        try files.environment.replaceSmallFile(Self.markerPath(of: files.log), with: [])
-      }
-    }
+    let marker = try await files.runBlocking { try files.environment.readSmallFile(Self.markerPath(of: files.log)) }
+    let merges = RepeatedMerges(hasOwnFiles: marker == Self.ownFilesMark)
+    if need.takesEntries { try await writeMarker(for: merges) }
     let tail = try await ArchiveTail.find(for: files.log, of: need.cluster, in: store, threads: threads)
-    if need.takesEntries, let tail { try await take(tail, from: store) }
+    if need.takesEntries, let tail { try await take(tail, from: store, merges) }
   }
 
-  private func take(_ start: ArchiveTail, from store: any ObjectStore) async throws {
+  private func writeMarker(for merges: RepeatedMerges) async throws {
+    try await files.runBlocking {
+      try files.environment.replaceSmallFile(
+        Self.markerPath(of: files.log), with: merges.hasOwnFiles ? Self.ownFilesMark : [])
+    }
+  }
+
+  private func take(_ start: ArchiveTail, from store: any ObjectStore, _ earlier: RepeatedMerges) async throws {
+    var merges = earlier
     var tail = start
     var previous = tail.shared
     // The log's own last merge may be waiting to be known as committed.
@@ -68,7 +76,11 @@ struct ArchiveRecovery {
         try await awaitRewrittenFiles(in: store)
         // No other member has the files, so each merge is carried out before the next entry about one.
         let last = rest.firstIndex { $0.kind == .mergeChange } ?? rest.endIndex - 1
-        try await append(Array(rest[...last]), after: previous)
+        let hadOwnFiles = merges.hasOwnFiles
+        let manifest = try await replica.fileView()?.committed.state.manifest ?? files.log.derivedState.manifest
+        let adapted = try merges.adapt(rest[last], to: manifest, files.keeper)
+        if merges.hasOwnFiles != hadOwnFiles { try await writeMarker(for: merges) }
+        try await append(rest[..<last] + [adapted], after: previous)
         previous = EntryID(index: rest[last].index, term: rest[last].term)
         rest = rest[(last + 1)...]
       }

@@ -9,15 +9,19 @@ import ReplicatedState
 
 /// The shell of ``MergeLeader``: asks the members what they have, runs the planner, and commits what was decided.
 struct MergeDriver {
-  private static let askTimeout = Duration.seconds(3)
+  static let askTimeout = Duration.seconds(3)
+  /// A line of the log names no more.
+  private static let namedTopics = 10
 
   private let files: NodeFiles
   private var leader: MergeLeader
+  private var rate: MergeRate
   private var committedAtLastRound: (term: Term, index: LogIndex)?
   private let liveBytes = Gauge(label: "proglog_log_live_bytes")
 
   init(files: NodeFiles) {
     self.files = files
+    rate = MergeRate(fixed: files.settings.rate)
     var settings = MergeLeader.Settings(
       retention: files.retention, interval: files.retentionInterval, segmentBytes: files.segmentBytes,
       erasure: files.settings.erasure, tiering: files.tierPolicy)
@@ -142,19 +146,30 @@ struct MergeDriver {
   }
 
   private mutating func plan(_ request: MergeLeader.PlanRequest, _ view: Replica.FileView) async throws {
-    let (survey, plan, live): (LogSurvey, MergePlanner.Plan, UInt64)
+    let (survey, plan): (LogSurvey, MergePlanner.Plan)
+    rate.observe(appendedBytes: files.log.appendedBytes, at: files.now)
     do {
-      (survey, plan, live) = try await files.runBlocking { [log = files.log] in
+      (survey, plan) = try await files.runBlocking { [files, rate] in
         var survey = request.survey
-        try survey.update(log, view.committed.state, end: view.committed.end, ages: request.ages)
-        let planner = MergePlanner(survey, request.limits, now: request.time)
-        return (survey, planner.plan, planner.liveBytes)
+        try survey.update(files.log, view.committed.state, end: view.committed.end, ages: request.ages)
+        var pace = MergePace(files, bytesPerSecond: rate.bytesPerSecond, required: rate.keepingUpBytesPerSecond)
+        defer { pace.end() }
+        let plan = try survey.plan(with: files.keeper, request.limits, now: request.time) { try pace.read($0) }
+        return (survey, plan)
       }
     } catch {
       try await carryOut(leader.planFailed(request), view)
       throw error
     }
-    liveBytes.record(live)
+    liveBytes.record(plan.liveBytes)
+    if let why = plan.failedTrial?.why {
+      files.logger.warning("leaving out a merge, because its trial has failed", metadata: ["why": "\(why)"])
+    }
+    if !plan.postponedTopics.isEmpty {
+      files.logger.info(
+        "compaction waits, because it would enlarge compressed topics in this cluster version",
+        metadata: ["topics": "\(plan.postponedTopics.prefix(Self.namedTopics).joined(separator: ", "))"])
+    }
     try await carryOut(leader.planned(plan, survey, for: request, at: files.now), view)
   }
 }

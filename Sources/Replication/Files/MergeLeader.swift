@@ -107,8 +107,8 @@ package struct MergeLeader: Sendable {
   private static let busyInterval = TimeAmount.seconds(1)
   /// How long a finished merge waits for slower members.
   private static let slowMemberTimeout = TimeAmount.seconds(10)
-  /// Stored files wait this many intervals after a merge of them has failed: their objects may be lost.
-  private static let intervalsAfterFailure: Int64 = 10
+  /// Members whose codecs differ copy the leader's result. They have this long, and a second for each MiB.
+  private static let copyTimeout = TimeAmount.seconds(30)
 
   private let settings: Settings
   private var survey = LogSurvey()
@@ -123,11 +123,12 @@ package struct MergeLeader: Sendable {
   package private(set) var nextRound = NIODeadline.distantPast
   /// Since when this node has had the result of the pending merge.
   private var done: (point: LogIndex, since: NIODeadline)?
-  /// After a merge was abandoned only whole files go for a while, so that it cannot hold them up again and again.
-  private var cautiousUntil = NIODeadline.distantPast
-  private var skippedUntil: [MergedFile: NIODeadline] = [:]
+  private var failures: FailedMerges
 
-  package init(_ settings: Settings) { self.settings = settings }
+  package init(_ settings: Settings) {
+    self.settings = settings
+    failures = FailedMerges(interval: settings.interval)
+  }
 
   /// This node does not lead.
   ///
@@ -159,7 +160,6 @@ package struct MergeLeader: Sendable {
       freeBytes: fullest.freeBytes, totalBytes: fullest.diskBytes, segmentBytes: settings.segmentBytes)
     let isShort = space.pressure == .short
     let estimate: [Action] = [.setSpace(state.needsMerges(with: settings.tiering) ? space : nil)]
-    skippedUntil = skippedUntil.filter { $0.value > now }
 
     let fileReports = observation.fileReports
     let copies = members.members.filter { fileReports[$0.peer]?.isCopy(of: state.manifest) == true }
@@ -184,7 +184,8 @@ package struct MergeLeader: Sendable {
       // It may have begun just before the hold, or in the cluster that this one was restored from.
       let isForbidden = retention.isHeld && !(state.tiering(by: settings.tiering) != nil && point.job.onlyMovesSegments)
       let verdict =
-        isForbidden ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, time: time, at: now)
+        isForbidden || state.pendingMergeLosesJobs
+        ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, time: time, at: now)
       return estimate + verdict + confirmErasure(observation, time: time)
     }
     guard observation.awaitedVoters.isEmpty else { return estimate + confirmErasure(observation, time: time) }
@@ -203,6 +204,9 @@ package struct MergeLeader: Sendable {
     _ plan: MergePlanner.Plan, _ survey: LogSurvey, for request: PlanRequest, at now: NIODeadline
   ) -> [Action] {
     self.survey = survey
+    if let job = plan.failedTrial?.job {
+      failures.note(job, stored: request.observation.committed.state.manifest.stored, at: now)
+    }
     plansRepair = request.limits.lostBefore.rawValue > 0
     idle = plan.pause.map { _ in (request.observation.committed.end, request.observation.lackingFiles, plan) }
     return [.commit(plan.entries, deleting: plan.deletions)] + endRound(with: plan, for: request, at: now)
@@ -232,18 +236,16 @@ package struct MergeLeader: Sendable {
       waitsForAll: waited < Self.slowMemberTimeout)
     guard let verdict else { return [] }
     guard verdict == .abandon else { return [.conclude(verdict)] }
-    let stored = point.job.files.filter { observation.committed.state.manifest.stored[$0] != nil }
-    // One at a time, so that a lost object does not keep the others from being written again.
-    for (number, file) in zip(Int64(1)..., stored) {
-      skippedUntil[file] = now + TimeAmount(settings.interval * (Self.intervalsAfterFailure * number))
+    if point.job.compresses, let bytes = observation.bytesToCopy(of: point, by: reports),
+      waited < Self.copyTimeout + .seconds(Int64(bytes >> 20))
+    {
+      return []
     }
-    if stored.count < point.job.files.count || !point.job.entries.isEmpty {
-      cautiousUntil = now + TimeAmount(settings.interval)
-    }
+    failures.note(point.job, stored: observation.committed.state.manifest.stored, at: now)
     return [.reportDisagreement(point.index), .conclude(verdict)]
   }
 
-  private func limits(
+  private mutating func limits(
     _ observation: Observation, _ space: DiskSpace, at now: NIODeadline
   ) -> MergePlanner.Limits {
     var limits = MergePlanner.Limits(retention: settings.retention, segmentBytes: settings.segmentBytes)
@@ -253,7 +255,9 @@ package struct MergeLeader: Sendable {
       limits.retention = deletion.retention
       limits.undeleteWindow = deletion.undeleteWindow
     }
-    limits.spaceBytes = cautiousUntil > now ? 0 : space.mergeBytes
+    limits.spaceBytes = space.mergeBytes
+    limits.spareBytes = space.spareBytes
+    failures.restrict(&limits, at: now)
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
     limits.allowsSorting = observation.members.voters.allSatisfy { voter in
       guard let report = observation.reports[voter], !observation.refusing.contains(voter) else { return false }
@@ -263,9 +267,7 @@ package struct MergeLeader: Sendable {
     }
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
     (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)
-    (limits.tiering, limits.skippedFiles) = (
-      observation.committed.state.tiering(by: settings.tiering), Set(skippedUntil.keys)
-    )
+    limits.tiering = observation.committed.state.tiering(by: settings.tiering)
     limits.lostBefore = observation.repairableBefore
     if limits.tiering != nil { limits.archivedBefore = observation.archivedBefore }
     return limits
@@ -274,7 +276,8 @@ package struct MergeLeader: Sendable {
   private mutating func endRound(
     with plan: MergePlanner.Plan, for request: PlanRequest, at now: NIODeadline
   ) -> [Action] {
-    erasure?.planned(remainingBytes: plan.unerasedBytes, by: request.observation.committed.state)
+    erasure?.planned(
+      remainingBytes: plan.unerasedBytes, blockedTopics: plan.unerasableTopics, by: request.observation.committed.state)
     let actions = confirmErasure(request.observation, time: request.time)
     let isSweeping = erasure?.isSweeping == true
     // Segments wait for a follower or the archive.
@@ -303,6 +306,17 @@ package struct MergeLeader: Sendable {
     erasure?.confirm(by: disks, neededFrom: observation.committed.state.topics.neededFrom)
     guard let erasure else { return [] }
     return [.reportErasure(erasure, problem: erasure.problem(isHeld: observation.retention?.isHeld == true, now: time))]
+  }
+}
+
+extension MergeLeader.Observation {
+  /// Returns the size of the largest result, if a quorum has made one and so could agree by copying.
+  fileprivate func bytesToCopy(of point: MergePoint, by reports: [FileReport]) -> UInt64? {
+    var sizes: [UInt64] = []
+    for report in reports where report.point == point.index {
+      if case .made(let files) = report.outcome { sizes.append(files.reduce(0) { $0 + $1.bytes }) }
+    }
+    return sizes.count >= members.quorum ? sizes.max() : nil
   }
 }
 

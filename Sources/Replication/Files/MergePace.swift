@@ -30,6 +30,13 @@ struct MergePace {
     stepStart = start
   }
 
+  /// Takes back what ``read(_:)`` has told the node about this work.
+  func end() {
+    guard total > 0 else { return }
+    files.log.note(.merging, isOverdue: false)
+    files.activity.withLock { $0 = "" }
+  }
+
   mutating func read(_ bytes: Int) throws {
     inStep += bytes
     guard inStep >= Self.stepBytes else { return }

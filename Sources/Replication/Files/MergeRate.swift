@@ -34,7 +34,7 @@ struct MergeRate {
   ///
   /// - Parameter sweep: the rate that erasure needs.
   func required(for job: MergeJob, isTiered: Bool, sweep: Double) -> Double {
-    let mustKeepUp = isTiered || !job.files.isEmpty || !job.compactions.isEmpty
+    let mustKeepUp = isTiered || !job.onlyMovesSegments
     return min(max(mustKeepUp ? keepingUpBytesPerSecond : 0, sweep), Double(bytesPerSecond))
   }
 }

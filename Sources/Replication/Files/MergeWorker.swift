@@ -25,6 +25,8 @@ struct MergeWorker {
   private var lastMerge: NIODeadline
   /// The generation of the manifest whose bytes were last added up.
   private var measured: LogIndex?
+  /// The last merge whose result was compared with a leader's, and that leader.
+  private var compared: (point: LogIndex, leader: Peer)?
   /// The first needed entry when the head of its segment was last copied.
   private var copiedHead: LogIndex?
   private let limit = Gauge(label: "proglog_merged_files_limit")
@@ -54,7 +56,8 @@ struct MergeWorker {
         await copyHead(forStartBefore: end, view)
         try await removeEntries(before: end)
         try await uploadRewrite(of: view.committed.state.manifest)
-        return try await keepReserve(view.committed.state)
+        try await keepReserve(view.committed.state)
+        return try await copyLeadersResult(view)
       case .fetch(let lacking):
         // After each rewrite, a follower lacks the new directories for a moment. That is no reason to be unready.
         let manifest = view.committed.state.manifest
@@ -77,7 +80,7 @@ struct MergeWorker {
         rate.required(for: point.job, isTiered: files.tierPolicy != nil, sweep: files.sweepRate)
       }
       var pace = MergePace(files, bytesPerSecond: rate.bytesPerSecond, required: required ?? 0)
-      defer { files.log.note(.merging, isOverdue: false) }
+      defer { pace.end() }
       return try files.keeper.keep(state, leads: leads) { try pace.read($0) }
     }
     try Task.checkCancellation()
@@ -124,6 +127,31 @@ struct MergeWorker {
       files.keeper.fail(point, why: "\(error)")
       throw error
     }
+  }
+
+  /// A merge is finished when a quorum has the same bytes. With another version of a codec, that takes a copy.
+  private mutating func copyLeadersResult(_ view: Replica.FileView) async throws {
+    let report = files.keeper.report
+    guard !view.leads, let point = view.committed.state.manifest.pending, point.job.compresses,
+      report.point == point.index, case .made(let own) = report.outcome,
+      let (leader, address) = view.status.sources.first(where: { $0.peer == view.status.leader?.peer }),
+      compared.map({ $0 != (point.index, leader) }) ?? true,
+      let answer = try? await files.members.report(from: address, timeout: MergeDriver.askTimeout).files,
+      answer.point == point.index, case .made(let theirs) = answer.outcome
+    else { return }
+    for file in theirs where !own.contains(file) {
+      try await files.runBlocking { [files] in try files.makeSpace(for: file.bytes) }
+      // The merge may have ended meanwhile, and then its files are gone or fetched like any others.
+      do { try await copy(file, from: address) } catch {
+        if try await files.replica.fileView()?.committed.state.manifest.pending == point { throw error }
+        return
+      }
+    }
+    compared = (point.index, leader)
+    guard theirs != own else { return }
+    try await files.runBlocking { [files] in try files.keeper.adopt(theirs, of: point) }
+    files.logger.info(
+      "copied the leader's result of a merge, because the codecs differ", metadata: ["index": "\(point.index)"])
   }
 
   /// A failure must not keep segments from leaving a full disk, so the next round tries again.

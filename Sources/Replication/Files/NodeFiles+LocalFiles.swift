@@ -115,12 +115,13 @@ extension NodeFiles: LocalFiles {
     }
   }
 
-  /// A name only ever selects among the manifest's files; it never becomes a path.
+  /// A name only ever selects among the manifest's files and those of the last merge; it never becomes a path.
   private func withFile<Value: Sendable>(
     named name: String, _ work: @escaping @Sendable (MergedFile) throws -> Value
   ) -> EventLoopFuture<Value> {
     let point = MergedFile.point(inName: name) ?? LogIndex(0)
-    let known = replica.committedFiles.made(by: point) + log.merged.files.made(by: point)
+    var known = replica.committedFiles.made(by: point) + log.merged.files.made(by: point)
+    if known.isEmpty, case .made(let files) = keeper.report.outcome { known += files }
     guard let file = known.first(where: { $0.name == name }) else {
       return replica.eventLoop.makeFailedFuture(LocalFilesError.noSuchFile)
     }

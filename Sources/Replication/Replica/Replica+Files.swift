@@ -84,6 +84,7 @@ extension Replica {
       retentionStatus.note.hold == view.status.retention.note.hold
         && state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
         && state.views.proposed.state?.losesJobs(by: entries) == false
+        && (entries.first?.mergeChange == .abandon || state.views.proposed.state?.pendingMergeLosesJobs == false)
     }
   }
 

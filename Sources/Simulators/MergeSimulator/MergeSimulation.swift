@@ -147,7 +147,7 @@ package final class MergeSimulation {
           key: ByteBuffer(integer: UInt8(below(oneOf(3, 30)))), value: below(5) == 0 ? nil : value(),
           headers: oneOf([], [.init(name: "h", value: nil)]), timestamp: Timestamp(milliseconds: Int64(below(1 << 40))))
       }
-      let batch = try builder.finish().compressed(with: below(20) == 0 ? .gzip : .none)
+      let batch = try builder.finish().compressed(with: below(4) == 0 ? oneOf(.gzip, .snappy, .lz4, .zstd) : .none)
       return (partition: partition, batch: producer == nil ? batch : batch.transactional)
     }
     try commit([

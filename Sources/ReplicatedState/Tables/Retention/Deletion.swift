@@ -6,6 +6,8 @@ package struct Deletion: Hashable, Sendable {
     case records(PartitionNumber, Range<Offset>)
     /// The records before this offset that have a successor with their key, and tombstones that have done their work.
     case supersededRecords(PartitionNumber, before: Offset)
+    /// Some of the records at these offsets.
+    case jobs(PartitionNumber, among: Range<Offset>)
     case topic(TopicID, TopicName)
     case group(String)
     case offsets(group: String, [PartitionNumber])
@@ -51,6 +53,7 @@ extension Deletion.Subject {
     case .records(let number, let offsets):
       return "offsets \(offsets.lowerBound) to \(offsets.upperBound.rawValue - 1) of \(name(number))"
     case .supersededRecords(let number, let end): return "superseded records before offset \(end) of \(name(number))"
+    case .jobs(let number, let offsets): return "jobs among " + Self.records(number, offsets).description(in: topics)
     case .topic(let id, let name): return "topic \(name) (\(id))"
     case .group(let name): return "group \(name) with its offsets"
     case .offsets(let group, let numbers): return "the offsets of group \(group) in \(Self.list(numbers, name))"
@@ -137,8 +140,13 @@ extension TopicTable {
 extension MergeJob {
   /// The decisions that take effect when the merge finishes. Other records that it drops were deleted before.
   package var deletions: [Deletion] {
-    compactions.sorted { $0.key < $1.key }.map {
+    let compacted = compactions.sorted { $0.key < $1.key }.map {
       Deletion(.supersededRecords($0, before: $1.end), by: .compaction(tombstonesBefore: $1.tombstoneEnd))
     }
+    return compacted
+      + finishedJobs.sorted { $0.key < $1.key }.compactMap { number, ranges in
+        guard let first = ranges.first, let last = ranges.last else { return nil }
+        return Deletion(.jobs(number, among: first.lowerBound..<last.upperBound), by: .finishedJobs)
+      }
   }
 }

@@ -87,6 +87,8 @@ package struct TopicSettings: Hashable, Sendable {
 
   package var takesDeadLetters: Bool { written[Self.takesDeadLettersName] == "true" }
 
+  package static let segmentTimeName = "segment.ms"
+
   var feature: Feature? {
     if SchemaPolicy(self) != nil { return .schemas.part("topics that check schemas") }
     if written[Self.followsQueuesName] != nil { return .queues.part(Self.followsQueuesName) }

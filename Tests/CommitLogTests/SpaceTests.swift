@@ -1,0 +1,149 @@
+import NIOCore
+import Testing
+
+@testable import CommitLog
+@testable import LogFormat
+@testable import ReplicatedState
+
+/// Merges of a real log free what is gone, and take no more space than they found.
+@Suite struct SpaceTests {
+  private static let codecs: [TopicCodec] = [.gzip, .snappy, .lz4, .zstd]
+  private static let first = PartitionNumber(1)
+
+  private func makeLog(_ topics: [TopicSettings], version: ClusterVersion) throws -> TieredLog {
+    let log = try TieredLog(topics, version: version)
+    log.limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 1 << 20)
+    log.storesFiles = false
+    return log
+  }
+
+  private func makeChangelog(version: ClusterVersion, written: [String: String] = [:]) throws -> TieredLog {
+    var settings = TopicSettings()
+    settings.cleanup = .compact
+    settings.written = written
+    return try makeLog([settings], version: version)
+  }
+
+  /// Appends a batch with these keys, and returns its size. Each value begins with its offset.
+  @discardableResult
+  private func write(_ keys: [Int], _ codec: TopicCodec, to log: TieredLog, isTransactional: Bool = false) throws -> Int
+  {
+    let start = try #require(log.log.derivedState.topics.partition(Self.first)).nextOffset
+    var builder = TopicBatch.Builder(producer: TopicProducer(id: 7, epoch: 0, sequence: Int32(start.rawValue)))
+    for (offset, key) in zip(start.rawValue..., keys) {
+      var value = ByteBuffer(integer: offset)
+      value.writeString(String(repeating: #"{"customer":\#(key),"state":"open","currency":"EUR"}"#, count: 5))
+      builder.append(key: ByteBuffer(integer: key), value: value, timestamp: Timestamp(milliseconds: Int64(offset)))
+    }
+    var batch = try builder.finish().compressed(with: codec)
+    if isTransactional { batch = batch.transactional }
+    batch.stamp(baseOffset: start, term: Term(1))
+    try log.append([RecordBatch(topics: [(Self.first, batch)])])
+    return batch.byteCount
+  }
+
+  /// Writes ten batches of 50 keys, and one that updates a key of each. Returns their size.
+  private func writeFewUpdates(_ codec: TopicCodec, to log: TieredLog) throws -> UInt64 {
+    let batches = (0..<10).map { Array($0 * 50..<$0 * 50 + 50) } + [(0..<10).map { $0 * 50 + 49 }]
+    return try batches.reduce(0) { try $0 + UInt64(write($1, codec, to: log)) }
+  }
+
+  @Test(arguments: codecs)
+  func `The rest of a compacted batch keeps its codec`(codec: TopicCodec) throws {
+    let log = try makeChangelog(version: .version6)
+    let written = try writeFewUpdates(codec, to: log)
+    try log.seal()
+    let batches = try log.log.read(Self.first, from: Offset(0), maximumBytes: 1 << 20)
+    #expect(try log.offsets(in: 1) == (0..<510).filter { $0 % 50 != 49 || $0 >= 500 })
+    #expect(batches.count == 11 && batches.allSatisfy { $0.codec == codec })
+    #expect(batches[0].maximumTimestamp.milliseconds == 48 && batches[0].nextOffset == Offset(49))
+    #expect(log.manifest.bytes < written + 200)
+  }
+
+  @Test(arguments: codecs)
+  func `Before version 6, a topic grows only for a deadline and into spare space`(codec: TopicCodec) throws {
+    let log = try makeChangelog(version: .version5)
+    let written = try writeFewUpdates(codec, to: log)
+    try log.append([.mergeChange(.endSegment, timestamp: log.now)])
+    #expect(try log.plan().postponedTopics == ["t1"])
+    try log.settle()
+    #expect(log.manifest.files.isEmpty)
+
+    log.now = log.now.advanced(by: .seconds(8 * 86_400))
+    log.limits.spareBytes = 2 * written
+    log.limits.erasure = Erasure.Target(index: log.log.flushedEnd.nextIndex, topics: log.log.derivedState.topics)
+    try log.settle()
+    let blocked = try log.plan()
+    #expect(log.manifest.files.isEmpty && blocked.unerasableTopics == ["t1"] && blocked.unerasedBytes > 0)
+
+    log.limits.spareBytes = 1 << 20
+    try log.settle()
+    #expect(try log.offsets(in: 1).count == 500 && log.plan().unerasedBytes == 0)
+  }
+
+  @Test func `Before version 6, a topic that waited is compacted once that frees space`() throws {
+    let log = try makeChangelog(version: .version5)
+    _ = try writeFewUpdates(.zstd, to: log)
+    try log.seal()
+    try write(Array(0..<500), .zstd, to: log)
+    try log.seal()
+    #expect(try log.offsets(in: 1) == Array(510..<1010))
+  }
+
+  @Test(arguments: [(["segment.ms": "100"], [2]), ([:], [0, 1, 2])] as [([String: String], [UInt64])])
+  func `A short time for segments makes compaction visible`(written: [String: String], expected: [UInt64]) throws {
+    let log = try makeChangelog(version: .version5, written: written)
+    for _ in 0..<3 { try log.write(to: 1) }
+    log.now = log.now.advanced(by: .seconds(1))
+    try log.settle()
+    #expect(try log.offsets(in: 1) == expected)
+  }
+
+  @Test func `The cluster's limit in bytes removes the oldest records, and none with less than the limit after it`()
+    throws
+  {
+    let log = try makeLog([TopicSettings(), TopicSettings()], version: .version5)
+    // One merge makes one run of the slow topic, and a run in each file, of about 38 records, of the busy one.
+    for _ in 0..<300 {
+      try log.write(to: 1, bytes: 64 << 10)
+      try log.write(to: 2)
+    }
+    log.limits.lostBefore = log.log.flushedEnd.nextIndex
+    try log.seal()
+    log.limits.lostBefore = LogIndex(0)
+    func starts(under records: UInt64) throws -> [UInt64?] {
+      log.limits.retention.maximumBytes = records << 16
+      try log.settle()
+      return try [log.offsets(in: 1).first, log.offsets(in: 2).first]
+    }
+    #expect(try starts(under: 295) == [0, 0])
+    let later = try starts(under: 40)
+    #expect(later == [228, 228])
+  }
+
+  @Test(arguments: [TopicCodec.none, .zstd])
+  func `A merge removes the named jobs, and leaves the others in their transaction`(codec: TopicCodec) throws {
+    let log = try makeLog([TopicSettings()], version: .version6)
+    for _ in 0..<3 { try write([0, 1, 2, 3], codec, to: log, isTransactional: true) }
+    var marker = TopicBatch(
+      TransactionMarker(producer: ProducerEpoch(id: 7, epoch: 0), commits: false), timestamp: log.now)
+    marker.stamp(baseOffset: Offset(12), term: Term(1))
+    try log.append([RecordBatch(topics: [(Self.first, marker)])])
+    try log.change(.moveStarts(log: Offset(0), index: LogIndex(1), partitions: [:]))
+    var job = MergeJob(
+      entries: LogIndex(1)..<log.log.flushedEnd.nextIndex, appendTimes: log.now...log.now, now: log.now,
+      fileBytes: 1 << 20, maximumKeys: 1)
+    job.method = .keptCodecs
+    job.finishedJobs = [Self.first: [Offset(0)..<Offset(1), Offset(3)..<Offset(9), Offset(10)..<Offset(13)]]
+    try log.append([.mergeChange(.begin(job), timestamp: log.now)])
+    #expect(log.manifest.pending?.job == job && log.log.derivedState.pendingMergeLosesJobs)
+    let keeper = FileKeeper(log.log)
+    _ = try keeper.keep(log.log.derivedState)
+    let point = try #require(log.manifest.pending)
+    try log.append([.mergeChange(.finish(point: point.index, #require(keeper.result(of: point))), timestamp: log.now)])
+    _ = try keeper.keep(log.log.derivedState)
+    let batches = try log.log.read(Self.first, from: Offset(0), maximumBytes: 1 << 20)
+    #expect(try batches.map { try $0.records.map(\.offset.rawValue) } == [[1, 2], [9], [12]])
+    #expect(batches.dropLast().allSatisfy { $0.isTransactional && $0.producer?.id == 7 && $0.codec == codec })
+  }
+}
