@@ -39,7 +39,7 @@ struct RetentionCoverageTests {
         index.interval.bytes internal.segment.bytes local.retention.bytes local.retention.ms
         message.downconversion.enable message.format.version min.cleanable.dirty.ratio min.insync.replicas preallocate
         remote.log.copy.disable remote.log.delete.on.disable remote.storage.enable segment.bytes segment.index.bytes
-        segment.jitter.ms segment.ms unclean.leader.election.enable
+        segment.jitter.ms unclean.leader.election.enable
         """,
       ])
   }

@@ -69,11 +69,21 @@ struct RetentionSimulationTests {
   @Test func `A planted loss of locks is found`() async throws {
     try await find("a lock is kept", planting: .locksForgotten, in: PlantedQueueFault.$planted)
   }
+
+  @Test(arguments: [
+    (PlantedSpaceFault.remaindersUncompressed, "a disk holds little more than its records"),
+    (.wholeRunsGo, "a record is kept"),
+  ])
+  func `A planted waste or loss of space is found`(fault: PlantedSpaceFault, promise: String) async throws {
+    try await find(promise, planting: fault, in: PlantedSpaceFault.$planted, as: fault.rawValue)
+  }
   #endif
 
   /// Throws unless a seed breaks the promise with the fault, and passes without it.
-  private func find<Fault>(_ promise: String, planting fault: Fault, in planted: TaskLocal<Fault>) async throws {
-    let seed = try await PinnedSeeds.shared.find(promise, in: "retention fault", from: UInt64(0)) { seed in
+  private func find<Fault>(
+    _ promise: String, planting fault: Fault, in planted: TaskLocal<Fault>, as name: String? = nil
+  ) async throws {
+    let seed = try await PinnedSeeds.shared.find(name ?? promise, in: "retention fault", from: UInt64(0)) { seed in
       do { _ = try planted.withValue(fault) { try RetentionRun.run(seed: seed) } } catch let found as RetentionFinding {
         return found.promise == promise
       }

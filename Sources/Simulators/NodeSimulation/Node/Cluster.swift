@@ -151,6 +151,7 @@ final class Cluster {
   private func openLog(of node: Node) throws(LogError) -> Log {
     var configuration = settings.log
     configuration.initialIncarnation = LogIncarnation(high: scheduler.dice.next(), low: scheduler.dice.next())
+    if settings.hasOtherCodecs { configuration.compressionLevel = Int32(1 + 4 * node.host % 9) }
     node.knowsOtherVoters = true
     let log = try Log(directory: Node.directory, configuration: configuration, fileSystem: node.disk) {
       node.knowsOtherVoters = $0.flatMap { Raft.Configuration(decoding: $0.payload) }?.voters.count ?? 1 > 1

@@ -43,6 +43,8 @@ struct NodeSettings {
   /// The error of the last node's clock, beyond the usual one.
   var oddClockError = TimeAmount.zero
   var hasOddSettings = false
+  /// Each node, and each restore, makes other bytes of the records that it compresses.
+  var hasOtherCodecs = false
   /// The clients are those of a queue. Such a run is short, and has no drills but the restore.
   var runsQueue = false
   var raft = Raft.Settings()

@@ -8,6 +8,7 @@ enum RetentionChoices {
     "cleanup.policy": ["delete", "compact", "compact", "compact,delete"],
     "min.compaction.lag.ms": times(.hours(1), .days(3)),
     "max.compaction.lag.ms": times(.hours(1), .days(3)),
+    "segment.ms": times(.milliseconds(100), .hours(1)),
     "delete.retention.ms": times(.hours(1), .days(10)),
     "proglog.retention.follow.queues": ["true", "true", "false"],
     "errors.deadletterqueue.group.enable": ["true", "true", "false"],
@@ -63,7 +64,8 @@ enum RetentionUser: String, CaseIterable {
 
 /// Something that users or their machines do.
 enum RetentionOperation: String, CaseIterable {
-  case produce, createTopic, configureTopic, addPartition, trim, deleteTopic, undeleteTopic, purgeTopic
+  case produce, produceCompressed, createTopic, configureTopic, addPartition, trim, deleteTopic, undeleteTopic,
+    purgeTopic
   case createQueue, configureQueue, subscribe, work, respond, drain, redrive
   case resetQueue, purgeQueue, removeTopicFromQueue, deleteQueue
   case commitOffset, deleteGroup, registerSchema, deleteSchema
@@ -96,7 +98,8 @@ enum RetentionOperation: String, CaseIterable {
     case .produce: 12
     case .wait, .work: 8
     case .createQueue, .respond, .drain, .redrive, .subscribe, .startWithOtherClocks, .restartMember: 3
-    case .createTopic, .raiseVersion, .configureTopic, .commitOffset, .stop, .stepClocks, .trim, .undeleteTopic,
+    case .produceCompressed, .createTopic, .raiseVersion, .configureTopic, .commitOffset, .stop, .stepClocks, .trim,
+      .undeleteTopic,
       .noteBackup:
       2
     default: 1

@@ -48,7 +48,7 @@ extension RetentionRun {
     for chance in 0... {
       var judge = model
       judge.time = deadline
-      guard let finding = judge.overdue else { return }
+      guard let finding = try judge.overdue ?? judge.surplus(in: usedSpace()) else { return }
       guard chance < Self.lastChances else { throw finding }
       try site.skip(Self.timePerChance)
       try settle()
@@ -80,6 +80,7 @@ extension RetentionRun {
     }
     model.observedAt = model.time.now
     model.appendingQueue = nil
+    model.mayHaveOtherFiles = false
     try server.process.loop.enter { try auditTables(at: server) }
   }
 

@@ -12,6 +12,8 @@ import SimulatorCore
 extension RetentionRun {
   /// On an idle cluster, a restore to a time may not reach the last 5 minutes.
   private static let idleUpload = Duration.minutes(6)
+  /// No node compresses at this level.
+  private static let levelOfRestore: Int32 = 7
 
   private var snapshot: RetentionModel.Backup {
     .init(contents: model.contents, time: model.time, folder: cluster.archive?.folder)
@@ -94,6 +96,7 @@ extension RetentionRun {
     let disk = SimulatedDisk(seed: dice.next())
     var configuration = cluster.settings.log
     configuration.initialIncarnation = LogIncarnation(high: dice.next(), low: dice.next())
+    if cluster.settings.hasOtherCodecs { configuration.compressionLevel = Self.levelOfRestore }
     let log = try Log(directory: Node.directory, configuration: configuration, fileSystem: disk)
     let result = try site.perform(at: site.leader()) {
       var timeouts = Restore.Timeouts()
@@ -157,6 +160,7 @@ extension RetentionRun {
 
   private func beginCluster(from backup: RetentionModel.Backup?) {
     model.beginCluster(from: backup)
+    model.mayHaveOtherFiles = cluster.settings.hasOtherCodecs
     heldJobs = []
   }
 }

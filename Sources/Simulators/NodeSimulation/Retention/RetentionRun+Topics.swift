@@ -8,7 +8,7 @@ import SimulatorCore
 
 /// The users' operations on topics and records.
 extension RetentionRun {
-  private static let topicNames = ["a", "b", "c"]
+  static let topicNames = ["a", "b", "c"]
   private static let maximumPartitions = 3
 
   func produce() throws {

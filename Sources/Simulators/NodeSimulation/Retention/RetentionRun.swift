@@ -1,4 +1,5 @@
 import Broker
+import CommitLog
 import LogFormat
 import NIOCore
 import ReplicaInterface
@@ -78,11 +79,15 @@ package final class RetentionRun {
     try perform(.wait)
     for name in model.contents.queues.keys.sorted() { try drain(name) }
     try audit()
+    if let retention = model.rules.archiveRetention, likes("a quiet end") {
+      try wait(retention + model.rules.erasureMargin + .days(1))
+    }
   }
 
   func perform(_ operation: RetentionOperation) throws {
     switch operation {
     case .produce: try produce()
+    case .produceCompressed: try produceCompressed()
     case .createTopic: try createTopic()
     case .configureTopic:
       try anyTopic().map { try configure(topic: $0, edits(RetentionChoices.topicSettings), by: anyUser()) }
@@ -160,6 +165,8 @@ package final class RetentionRun {
       return value
     } catch BrokerError.notWritten(.leadershipLost) {
       throw RetentionFinding("a sound cluster keeps its leader", "\(user) \(what())")
+    } catch BrokerError.notWritten(.refused(.noSpace)) where !model.areDisksShort {
+      throw RetentionFinding("no producer is refused while the records fit", "\(user) \(what())")
     } catch let error as BrokerError {
       note("refused: \(user) \(what()): \(error)")
       return nil

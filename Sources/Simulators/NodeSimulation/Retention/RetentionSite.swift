@@ -49,6 +49,7 @@ final class RetentionSite {
     settings.retentionInterval = .milliseconds(500)
     settings.allowsWriteOnlyMode = false
     if Dice.draws("sorting", percent: 50, seed: settings.featureSeed) { settings.useSorting() }
+    settings.hasOtherCodecs = Dice.draws("other codecs", percent: 40, seed: settings.featureSeed)
     var files = FileSettings()
     files.localBytes = settings.localBytes
     files.archiveURL = hasArchive ? FilesScenario.archiveURL : nil

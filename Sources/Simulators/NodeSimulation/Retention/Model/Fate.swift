@@ -8,6 +8,8 @@ enum RetentionException: String, CaseIterable {
   case restoreToLaterTime = "a restore cannot name a time before which the clocks were set back"
   /// A redrive may then skip the letter, or take a record of a recreated topic for its job.
   case letterWithoutCopy = "a dead letter without a copy is matched to its job by timestamps"
+  /// Its files end at other records than the cluster's did, so it repeats only part of a later merge.
+  case restoreWithOtherCodec = "a restore with another codec keeps records that a merge had removed"
   /// The backup must still be restorable from there, and nothing erases it.
   case backupInFormerFolder = "an outage of the store has left a backup from before version 5 in a former folder"
 }

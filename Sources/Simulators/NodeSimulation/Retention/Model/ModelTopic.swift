@@ -30,6 +30,14 @@ struct RecordContent: Equatable {
 }
 
 struct ModelRecord {
+  /// A batch that its producer has compressed.
+  struct Batch {
+    var first: Int
+    var count: Int
+    var bytes: Int
+    var keepsCodec: Bool
+  }
+
   var content: RecordContent
   /// The server writes dead letters unobserved, so the append lies between two points.
   var earliest: Timeline.Point
@@ -47,7 +55,12 @@ struct ModelRecord {
   /// A redrive may have passed this letter.
   var hasMetRedrive = false
 
+  var batch: Batch?
+
   var isPresent: Bool { goneAt == nil }
+
+  /// The least that it takes on a disk. A merge may compress it better than its producer did.
+  var leastBytes: Int { batch.map { $0.bytes / $0.count / 2 } ?? content.bytes }
 }
 
 /// The settings of a topic, as docs/using/retention.md explains them.
@@ -97,6 +110,7 @@ struct ModelTopic {
   /// All records that each partition has ever had, by offset.
   var partitions: [[ModelRecord]]
   var state = State.live
+  var wasCompacted = false
   /// Why a deleted topic may be purged.
   var grounds: Grounds?
   /// A redrive keeps its progress in a queue on this topic.

@@ -1,19 +1,20 @@
 /// The promises of docs/using/retention.md about records.
 extension RetentionModel {
   /// A record takes no more than this on a disk beside its value, with its key, its headers and those of its batch.
-  private static let overheadBytes = 500
+  static let overheadBytes = 500
 
   mutating func createTopic(_ name: String, partitions: Int, settings: [String: String]) {
     contents.topics.append(
       ModelTopic(
         name: name, rules: TopicRules(settings), changedAt: time.now,
-        partitions: Array(repeating: [], count: partitions)))
+        partitions: Array(repeating: [], count: partitions), wasCompacted: TopicRules(settings).compacts))
   }
 
   mutating func configure(topic: Int, _ edits: [String: String?]) {
     let old = contents.topics[topic].rules
     contents.topics[topic].rules = TopicRules(old.written.applying(edits), after: old)
     contents.topics[topic].changedAt = time.now
+    if contents.topics[topic].rules.compacts { contents.topics[topic].wasCompacted = true }
   }
 
   @discardableResult
@@ -68,18 +69,22 @@ extension RetentionModel {
     if topic.followsQueues { return mayBeFinished(place) && isOlder(than: topic.age ?? .zero) ? "finished jobs" : nil }
     guard topic.deletes else { return nil }
     if let age = topic.age ?? rules.age, isOlder(than: age) { return "retention by age" }
-    if let limit = topic.bytes, Self.mostBytes(of: records(after: place)) >= limit { return "retention by size" }
+    if let limit = topic.bytes,
+      mostBytes(of: places(in: place.topic).filter { $0.partition == place.partition && $0 > place }) >= limit
+    {
+      return "retention by size"
+    }
     guard topic.sharesClusterBytes, let limit = rules.bytes else { return nil }
-    let sharing = contents.topics.filter { $0.state != .purged && $0.rules.sharesClusterBytes }
-    return Self.mostBytes(of: sharing.flatMap(\.partitions).joined()) > limit ? "the cluster's size" : nil
+    let later = placesUnderClusterLimit.filter { self[$0].latest.trueTime >= record.earliest.trueTime }
+    return mostBytes(of: later) >= limit ? "the cluster's size" : nil
+  }
+
+  private var placesUnderClusterLimit: [RecordPlace] {
+    (topics(.live) + topics(.deleted)).filter { contents.topics[$0].rules.sharesClusterBytes }.flatMap(places)
   }
 
   private func records(after place: RecordPlace) -> ArraySlice<ModelRecord> {
     contents.topics[place.topic].partitions[place.partition][(place.offset + 1)...]
-  }
-
-  private static func mostBytes(of records: some Sequence<ModelRecord>) -> Int {
-    records.reduce(0) { $0 + ($1.isPresent ? $1.content.bytes + overheadBytes : 0) }
   }
 
   // MARK: What must be gone
@@ -125,8 +130,14 @@ extension RetentionModel {
       return isSurelyFinished(place) && hasOutlived(topic.rules.age ?? .zero, record) ? "finished jobs" : nil
     }
     if let age = topic.rules.age ?? rules.age, hasOutlived(age, record) { return "retention by age" }
+    if topic.rules.sharesClusterBytes, let limit = rules.bytes, hasOutlived(.zero, record), time.now.clockChanges == 0 {
+      // The records of one merge count from the first of them.
+      let later = placesUnderClusterLimit.map { self[$0] }.filter { $0.earliest.trueTime > record.latest.trueTime }
+      let bytes = later.reduce(0) { $0 + $1.leastBytes }
+      return bytes > limit + limit / 4 + 4 * rules.segmentBytes ? "the cluster's size" : nil
+    }
     guard let limit = topic.rules.bytes, hasOutlived(.zero, record) else { return nil }
-    let later = records(after: place).reduce(0) { $0 + ($1.isPresent ? $1.content.bytes : 0) }
+    let later = records(after: place).reduce(0) { $0 + ($1.isPresent ? $1.leastBytes : 0) }
     return later > limit + limit / 4 + rules.segmentBytes ? "retention by size" : nil
   }
 
@@ -143,7 +154,12 @@ extension RetentionModel {
       if let content = seen[offset] {
         let mayBeCompacted =
           record.content.value == nil || records(after: place).contains { $0.content.key == record.content.key }
-        guard record.isPresent || lacksMerge && mayBeCompacted else {
+        var isReplaced: Bool { seen.contains { $0.key > offset && $0.value.key == record.content.key } }
+        if !record.isPresent, mayHaveOtherFiles, record.content.value == nil || isReplaced {
+          self[place].goneAt = nil
+          count(.restoreWithOtherCodec)
+        }
+        guard self[place].isPresent || lacksMerge && mayBeCompacted else {
           throw RetentionFinding("a deleted record stays deleted", describe(place))
         }
         guard content == record.content else { throw RetentionFinding("a record never changes", describe(place)) }

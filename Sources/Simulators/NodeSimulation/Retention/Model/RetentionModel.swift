@@ -67,6 +67,8 @@ struct RetentionModel {
   }
   var areDisksShort = false
   var isStoreFailing = false
+  /// The cluster began with a restore or a recovery that may have compressed records differently.
+  var mayHaveOtherFiles = false
   /// The last time at which something kept the cluster from deleting. Deadlines count from there.
   private(set) var hinderedUntil = Timeline.Point()
   private var wasHindered = false
