@@ -45,7 +45,10 @@ extension FuzzTarget {
   private static let sampleQueueChanges: QueueChanges = {
     var locked = UnfinishedRange.State(deliveries: 1, backoffMilliseconds: 9)
     locked.holder = WorkerID(rawValue: 5)
+    var keyed = locked
+    keyed.keyHash = 3
     let steps = [
+      QueueStep(Offset(9)..<Offset(10), .unfinished(keyed)),
       QueueStep(Offset(2)..<Offset(9), .unfinished(.init(deliveries: 1, backoffMilliseconds: 7))),
       QueueStep(Offset(3)..<Offset(4), .unfinished(.init(deliveries: 1, retirement: .rejected))),
       QueueStep(Offset(5)..<Offset(6), .finished(.accepted)),
@@ -56,6 +59,8 @@ extension FuzzTarget {
       QueueChange("p", .configure(user: "u", settings: ["a": "1", "b": ""])), QueueChange("p", .forget([.log])),
       QueueChange("p", .delete), QueueChange("q", .declare(user: "u")),
       QueueChange("q", .start([.log: Offset(1)], isCopied: true)), QueueChange("q", .advance(.log, steps)),
+      QueueChange("q", .track([.log: KeptOffsets()])),
+      QueueChange("q", .mark(.log, .skipped, OffsetSet([Offset(1)..<Offset(3), Offset(6)..<Offset(7)]))),
     ])
   }()
 }

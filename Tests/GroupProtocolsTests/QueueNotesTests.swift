@@ -46,20 +46,19 @@ struct QueueNotesTests {
   @Test func theFirstJobWithAnOpenLetterFollowsRedrivesTrimsAndResets() {
     let jobOfLetter: [UInt64] = [7, 3, 9, 5]
     let steps: [(redriven: UInt64, jobStart: UInt64, floor: UInt64, reads: Int)] = [
-      (0, 0, 3, 4), (1, 3, 3, 0), (2, 3, 5, 2), (2, 6, 9, 2), (4, 6, 20, 0), (0, 6, 7, 4),
+      (0, 0, 3, 4), (0, 3, 3, 0), (2, 3, 5, 2), (2, 6, 9, 0), (4, 6, 20, 0), (0, 6, 7, 4),
     ]
     var open = OpenLetters()
     for step in steps {
-      let source = OpenLetters.Source(
-        offsets: offsets(0..<4), redrive: QueueProgress(start: Offset(step.redriven)), skipped: offsets(0..<0))
-      open.update(sources: [letters: source], jobStarts: [jobs: Offset(step.jobStart)])
+      open.update(sources: [letters: OffsetSet(offsets(step.redriven..<4))], partitions: [jobs])
       var reads = 0
       while let letter = open.nextRead?.offsets.lowerBound {
         open.add(letter: letter, in: letters, job: Offset(jobOfLetter[Int(letter.rawValue)]), in: jobs)
         open.finishRead(of: letters, before: letter.advanced(by: 1))
         reads += 1
       }
-      #expect(open.review(of: jobs, QueueProgress(start: Offset(20))).floor == Offset(step.floor))
+      let review = open.review(of: jobs, QueueProgress(start: Offset(20)), from: Offset(step.jobStart))
+      #expect(review.floor == Offset(step.floor))
       #expect(reads == step.reads)
     }
   }

@@ -39,6 +39,9 @@ struct QueueProgressTests {
       var restated = QueueProgress(start: start)
       for step in steps { restated.apply(step, at: .distantPast) }
       #expect(restated.unfinished == expected)
+      var marked = progress
+      marked.mark(OffsetSet(chosen.map { Range(only: Offset(UInt64($0))) }), as: .requeued)
+      #expect(marked.unfinished == expected)
       #expect(restated.next == progress.next && restated.totals == QueueProgress.Totals())
     }
   }

@@ -94,8 +94,11 @@ private final class Leader {
   }
 
   func failOver(clockSkew: Int64 = 0) {
-    let writesLocks = core.writesLocks
-    defer { core.writesLocks = writesLocks }
+    let former = core
+    defer {
+      core.writesLocks = former.writesLocks
+      core.writesKeyHashes = former.writesKeyHashes
+    }
     history?.run(until: time)
     clockError += clockSkew
     history?.resume(at: time, hold: nil)
@@ -300,6 +303,24 @@ struct SharePartitionTests {
     }
     leader.acknowledge(0..<1)
     #expect(leader.receive() == "2..<3#1")
+  }
+
+  @Test(arguments: [ClusterVersion.version5, .version6])
+  func aLockKeepsItsKeyWhenItsDurationChangesInVersion6(grantedIn version: ClusterVersion) {
+    let leader = Leader([.keyOrder: "true"])
+    leader.core.note(version)
+    leader.keys = "aabaaaaaaa"
+    leader.receive(1)
+    leader.core.note(.version6)
+    if version == .version5 { leader.acknowledge(0..<1, .renew) }
+    leader.core.settings = GroupSettings([
+      GroupSetting.keyOrder.rawValue: "true", GroupSetting.lockDuration.rawValue: "99000",
+    ])
+    leader.layout.runs = [offsets(1..<10)]
+    leader.failOver()
+    #expect(leader.receive(by: 2) == "2..<3#1")
+    leader.acknowledge(0..<1)
+    #expect(leader.receive() == "1..<2#1")
   }
 
   @Test func aLockThatTellsNothingOfItsKeyHoldsUpAllAndIsNamed() {

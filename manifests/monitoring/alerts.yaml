@@ -307,7 +307,7 @@ groups:
           severity: warning
         annotations:
           summary: "Queue {{ $labels.queue }} of {{ $labels.job }} keeps {{ $value | humanize1024 }}B of finished jobs in topic {{ $labels.topic }} from being deleted."
-          description: "They will fill the disk. logctl queues describe names the job that holds them, and the remedy."
+          description: "They will fill the disk, or are overdue for erasure. logctl queues describe names the job that holds them, and the remedy."
           runbook_url: "docs/operations.md#proglogqueueholdsspace"
       # These counters come from the log, so a new leader goes on with them. increase() would miss the records around an election.
       - alert: ProgLogQueueDeadLetters

@@ -5,23 +5,45 @@ package import NIOCore
 import ReplicaInterface
 import ReplicatedState
 
-/// A warning that finished jobs are filling the disk, because an earlier record of their partition has to stay.
+/// Finished jobs that stay on the disk, and the reason.
 package struct HeldSpace: Sendable {
+  /// A reason for a warning in the cluster's status, and for an alert.
+  enum Concern {
+    case fillsDisk
+    case pastErasureDeadline
+  }
+
   /// The warnings begin when such jobs take a twentieth as much as is free, which leaves most of the time to act.
   private static let freeBytesPerHeldByte: UInt64 = 20
   /// Only the largest partitions are named, because a status must stay short.
-  private static let maximumWarnings = 5
+  static let maximumWarnings = 5
+  /// The age of a job is looked up in only so many partitions, the largest first, because each search reads the disk.
+  fileprivate static let maximumSearches = 20
   /// A partition is not named beside one that holds this many times as much.
   private static let negligibleRatio: UInt64 = 10
 
   package let name: PartitionName
   let jobs: HeldJobs
+  let concern: Concern?
+
+  /// Returns nil if the jobs are not worth a word, as when they wait behind one that is running.
+  init?(_ name: PartitionName, _ jobs: HeldJobs, concern: Concern?) {
+    self.name = name
+    self.jobs = jobs
+    self.concern = concern
+    guard concern == nil else { return }
+    switch jobs.first.reason {
+    case .deadLetter, .skipped, .notSentBack: if jobs.oldestWaiting == nil { return nil }
+    case .unfinished, .unread, .unreviewed, .mayNotDelete: return nil
+    }
+  }
 
   package var queue: String { jobs.queue }
-  package var bytes: UInt64 { jobs.bytes }
+  /// It is never 0, which would silence the alert for jobs in object storage.
+  package var bytes: UInt64 { max(1, jobs.bytes) }
 
   /// - Parameter all: sorted with the largest first.
-  static func worthAWarning(_ all: [HeldJobs], freeBytes: UInt64) -> [HeldJobs] {
+  static func fillingDisk(_ all: [HeldJobs], freeBytes: UInt64) -> [HeldJobs] {
     let total = all.reduce(0) { $0 + $1.bytes }
     guard let largest = all.first?.bytes, total > freeBytes / freeBytesPerHeldByte else { return [] }
     return all.prefix(maximumWarnings).filter { $0.bytes > largest / negligibleRatio }
@@ -29,9 +51,15 @@ package struct HeldSpace: Sendable {
 
   /// - Parameter namingGroups: False for a reader who may only be allowed to see the queue.
   func problem(namingGroups: Bool) -> String {
-    let size = bytes < 10 << 20 ? "\(bytes >> 10) KiB" : "\(bytes >> 20) MiB"
+    let size = bytes < 10 << 20 ? "\(max(1, bytes >> 10)) KiB" : "\(bytes >> 20) MiB"
+    let consequence =
+      switch concern {
+      case .fillsDisk: "and will fill the disk, "
+      case .pastErasureDeadline: "and are older than the deadline for erasure, "
+      case nil: ""
+      }
     return "about \(size) of finished jobs cannot be deleted from partition \(name.index) of topic \"\(name.topic)\", "
-      + "and will fill the disk, because \(cause(namingGroups: namingGroups))"
+      + "\(consequence)because \(cause(namingGroups: namingGroups))"
   }
 
   private func cause(namingGroups: Bool) -> String {
@@ -78,7 +106,7 @@ package struct HeldSpace: Sendable {
 extension Queues {
   /// Measures the held jobs for the status and for descriptions of queues, and logs each new warning. Call it on the
   /// event loop. Only a leader has warnings.
-  package func reviewHeldSpace(with diskUsage: DiskUsage) -> EventLoopFuture<[HeldSpace]> {
+  package func reviewHeldSpace(with diskUsage: DiskUsage, erasureDeadline: Duration?) -> EventLoopFuture<[HeldSpace]> {
     let environment = log.environment
     let survey = environment.eventLoop.makePromise(of: DiskSurvey?.self)
     if coordinator != nil, log.topics?.topicsByName.contains(where: \.settings.followsQueues) == true {
@@ -86,11 +114,33 @@ extension Queues {
     } else {
       survey.succeed(nil)
     }
-    return survey.futureResult.flatMap { survey in
-      environment.runComputing { () -> [HeldJobs] in
-        guard let survey, let volume = survey.volume else { return [] }
-        return HeldSpace.worthAWarning(survey.log.heldJobs(now: environment.time), freeBytes: volume.free)
+    return survey.futureResult.flatMap { [self] survey in
+      let freeBytes = survey?.volume?.free ?? .max
+      return environment.runComputing { survey?.log.heldJobs(now: environment.time) ?? [] }.flatMap { [self] held in
+        findOverdue(among: coordinator?.stuck(among: held) ?? [], deadline: erasureDeadline).map { [self] overdue in
+          coordinator?.warn(of: held, freeBytes: freeBytes, overdue: overdue) ?? []
+        }
       }
-    }.map { [self] in coordinator?.warn(of: $0) ?? [] }
+    }
+  }
+
+  /// Returns the partitions with a finished job that has waited for longer than the deadline.
+  private func findOverdue(among held: [HeldJobs], deadline: Duration?) -> EventLoopFuture<Set<PartitionNumber>> {
+    var overdue = Set<PartitionNumber>()
+    var searches: [EventLoopFuture<PartitionNumber?>] = []
+    for jobs in held {
+      guard let deadline, let job = jobs.oldestWaiting else { continue }
+      let latest = job.youngestRemovable.advanced(by: .zero - deadline)
+      if job.appended.upperBound < latest {
+        overdue.insert(jobs.partition)
+      } else if job.appended.lowerBound < latest, searches.count < HeldSpace.maximumSearches {
+        // The last segment of a quiet cluster spans months.
+        let found = catalog.partition(jobs.partition, .readUncommitted).offset(at: latest)
+        searches.append(found.map { job.offset < $0 ? jobs.partition : nil }.recover { _ in nil })
+      }
+    }
+    return EventLoopFuture.whenAllSucceed(searches, on: log.environment.eventLoop).map { [overdue] in
+      overdue.union($0.compactMap(\.self))
+    }
   }
 }

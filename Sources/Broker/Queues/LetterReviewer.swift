@@ -4,83 +4,84 @@ import NIOCore
 import ReplicaInterface
 import ReplicatedState
 
-/// Reads dead letters for one queue, and tells retention through the ``QueueNotes`` which jobs and letters must stay.
+/// Reads dead letters for one queue, and tells retention which jobs no longer have one.
 /// It runs on the log's event loop. Retention keeps whatever it has not reviewed yet.
 final class LetterReviewer {
   /// Many queues may read at a time, so each read is small.
   private static let readBytes = 256 << 10
+  /// Letters that expire one by one would keep the reviewer reading, so it pauses this many times as long as it has worked.
+  private static let pauseFactor: Int64 = 4
+  private static let longestPause = TimeAmount.minutes(1)
+  /// A partition's ranges take less than a quarter of this in an entry, which leaves the rest to the queue's settings.
+  private static let entryBytesPerItem = 256
 
-  private let name: String
-  private var isRunning = false
+  let name: String
+  private var runningSince: NIODeadline?
+  private var nextReview = NIODeadline.distantPast
+  /// Whether a job was requeued during this review. It may have a new letter by the end.
+  var hasMissedRequeue = false
   private var openLetters = OpenLetters()
   /// The first letter of each partition that was not sent back, which is not read again until it is.
-  private var unsent: [PartitionNumber: (offset: Offset, queue: String?)] = [:]
+  var unsent: [PartitionNumber: (offset: Offset, queue: String?)] = [:]
   /// The reason why the last review has failed.
   private(set) var failure: BrokerError?
 
   /// The committed state at the start of a review, in which the letters and their counts agree.
-  private struct Pass {
+  struct Pass {
     let coordinator: QueueCoordinator
     let table: QueueTable
     let topics: TopicTable
-    /// The partitions whose jobs have had dead letters.
+    /// The partitions whose jobs may have dead letters.
     var failed: [PartitionNumber: QueueProgress] = [:]
-    /// The letters that this queue, as a redrive's, has passed and that are not known to be sent back.
-    var passed: [PartitionNumber: Range<Offset>] = [:]
-    var notes: [String: QueueNotes] = [:]
 
-    func sources(in letterTopics: [Topic], of queue: String) -> [PartitionNumber: OpenLetters.Source] {
-      let redrive = table[GroupSettings.redriveQueue(of: queue)].flatMap {
-        GroupSettings($0.settings)[.owner] == GroupSettings.redriveOwner ? $0 : nil
-      }
-      let notes = coordinator.notes(of: GroupSettings.redriveQueue(of: queue))
+    /// The most partitions or ranges that one entry names.
+    var itemsInEntry: Int { max(1, coordinator.log.batchLimits.maximumBatchBytes / LetterReviewer.entryBytesPerItem) }
+
+    func start(of number: PartitionNumber) -> Offset { topics.partition(number)?.startOffset ?? Offset(0) }
+
+    /// Returns the letters that a redrive can still send back, if need be after a reset of its queue.
+    func openLetters(in letterTopics: [Topic], of queue: String) -> [PartitionNumber: OffsetSet] {
+      let name = GroupSettings.redriveQueue(of: queue)
+      let redrive = table[name].flatMap { GroupSettings($0.settings)[.owner] == GroupSettings.redriveOwner ? $0 : nil }
+      let notes = coordinator.notes(of: name)
+      let proposed = coordinator.stored(name)?.partitions
       return letterTopics.flatMap(\.partitions).compactMap(topics.partition).reduce(into: [:]) { sources, partition in
+        let progress = redrive?.partitions[partition.number] ?? QueueProgress(start: Offset(0))
         // The job of a letter that a redrive could not send may be its only copy.
-        var skipped = notes[partition.number].skipped
-        skipped.extend(over: notes[partition.number].unsent, logStart: partition.startOffset)
-        sources[partition.number] = OpenLetters.Source(
-          offsets: partition.startOffset..<partition.nextOffset, redrive: redrive?.partitions[partition.number],
-          skipped: skipped)
+        let kept =
+          proposed?[partition.number]?.kept ?? notes[partition.number].kept(by: progress, before: progress.next)
+        sources[partition.number] = progress.openOffsets.union(kept.skipped)
+          .clamped(to: partition.startOffset..<partition.nextOffset)
       }
-    }
-
-    mutating func wasSent(_ offset: Offset, in number: PartitionNumber, to queue: String?) -> Bool {
-      guard let name = queue.map(GroupSettings.redriveQueue), let redrive = table[name],
-        redrive.partitions[number]?.isFinished(offset) == true, let topic = topics.topic(of: number)
-      else { return false }
-      let found = notes[name] ?? QueueNotes(redrive.settings)
-      notes[name] = found
-      return found.authorities[topic.partitions[0]] == .sentLetters && !found[number].skipped.contains(offset)
-        && !found[number].unsent.contains(offset)
     }
   }
 
   init(queue name: String) { self.name = name }
 
   func review(_ coordinator: QueueCoordinator) {
-    guard !isRunning, let table = coordinator.log.committed(QueueTable.self), let group = table[name],
-      let topics = coordinator.log.topics, coordinator.queue(name)?.changesInFlight == 0,
+    let now = coordinator.log.environment.now
+    guard runningSince == nil, now >= nextReview, let table = coordinator.log.committed(QueueTable.self),
+      let group = table[name], let topics = coordinator.log.topics, coordinator.queue(name)?.changesInFlight == 0,
       coordinator.queues[ExactText(GroupSettings.redriveQueue(of: name))]?.changesInFlight ?? 0 == 0
     else { return }
+    runningSince = now
+    hasMissedRequeue = false
+    var pass = Pass(coordinator: coordinator, table: table, topics: topics)
     let notes = QueueNotes(group.settings)
     let started = coordinator.topics(of: group)
-    let followed = started.filter { $0.settings.followsQueues && $0.deletedAt == nil }
+    let live = started.filter { $0.deletedAt == nil }
+    if coordinator.tracksKeptOffsets {
+      let noted = live.flatMap(\.partitions).filter { group.partitions[$0].map { $0.kept == nil } == true }
+      guard noted.isEmpty else { return replaceNotes(of: noted, pass) }
+    }
+    let followed = live.filter(\.settings.followsQueues).flatMap(\.partitions).filter { group.partitions[$0] != nil }
     // An earlier release's queue gets its notes at once, because they depend on the retention that it has had.
     let lacksNotes = started.contains { notes.authorities[$0.partitions[0]] == nil }
-    guard !followed.isEmpty || lacksNotes else { return finish(nil) }
-    var pass = Pass(coordinator: coordinator, table: table, topics: topics)
-    var jobStarts: [PartitionNumber: Offset] = [:]
-    for topic in followed {
-      for number in topic.partitions {
-        guard let progress = group.partitions[number], let start = topics.partition(number)?.startOffset else {
-          continue
-        }
-        jobStarts[number] = start
-        if progress.totals.deadLetters > 0 { pass.failed[number] = progress }
-        let first = max(start, notes[number].sentEnd)
-        if notes.authorities[topic.partitions[0]] == .sentLetters, first < progress.start {
-          pass.passed[number] = first..<progress.start
-        }
+    guard !followed.isEmpty || lacksNotes else { return finish(nil, pass) }
+    for number in followed {
+      guard let progress = group.partitions[number] else { continue }
+      if progress.kept.map({ !$0.lettered.isEmpty }) ?? (progress.totals.deadLetters > 0) {
+        pass.failed[number] = progress
       }
     }
     let target = GroupSettings(group.settings).deadLetterTopic
@@ -91,14 +92,16 @@ final class LetterReviewer {
     // The letters of a deleted topic cannot be read, but come back if it is undeleted.
     if letterTopics.contains(where: { $0.deletedAt != nil }) { pass.failed = [:] }
     openLetters.update(
-      sources: pass.failed.isEmpty ? [:] : pass.sources(in: letterTopics, of: name), jobStarts: jobStarts)
-    isRunning = true
-    findOpenLetters(pass)
+      sources: pass.failed.isEmpty ? [:] : pass.openLetters(in: letterTopics, of: name), partitions: followed)
+    findOpenLetters(pass) { [self, pass] in
+      guard !coordinator.tracksKeptOffsets else { return freeJobs(pass) }
+      writeNotes(of: followed, openLetters, pass)
+    }
   }
 
-  private func findOpenLetters(_ pass: Pass) {
-    guard let (source, offsets) = openLetters.nextRead else { return findSentLetters(pass) }
-    read(offsets, of: source, pass.coordinator) { [self] items, end in
+  private func findOpenLetters(_ pass: Pass, then next: @escaping () -> Void) {
+    guard let (source, offsets) = openLetters.nextRead else { return next() }
+    read(offsets, of: source, pass) { [self] items, end in
       for item in items {
         guard let letter = DeadLetter(item.record, queue: name), let job = letter.offset,
           let number = pass.topics.number(of: letter.partition, in: letter.topic)
@@ -106,63 +109,55 @@ final class LetterReviewer {
         openLetters.add(letter: item.offset, in: source, job: job, in: number)
       }
       openLetters.finishRead(of: source, before: end)
-      findOpenLetters(pass)
+      findOpenLetters(pass, then: next)
     }
   }
 
-  private func findSentLetters(_ pass: Pass) {
-    var pass = pass
-    for (number, offsets) in pass.passed.sorted(by: { $0.key < $1.key }) where !offsets.isEmpty {
-      if let (offset, queue) = unsent[number], offset == offsets.lowerBound,
-        !pass.wasSent(offset, in: number, to: queue)
-      {
-        continue
-      }
-      return read(offsets, of: number, pass.coordinator) { [self] items, end in
-        let letters = items.map { (offset: $0.offset, queue: DeadLetter.queue(of: $0.record)) }
-        unsent[number] = letters.first { !pass.wasSent($0.offset, in: number, to: $0.queue) }
-        pass.passed[number] = (unsent[number]?.offset ?? end)..<offsets.upperBound
-        findSentLetters(pass)
-      }
+  private func freeJobs(_ pass: Pass) {
+    var spareGaps = QueueTable.maximumKeptGaps / 2 - pass.table.keptGapCount
+    var spareItems = pass.itemsInEntry
+    var marks: [QueueChange.Operation] = []
+    for (number, progress) in pass.failed.sorted(by: { $0.key < $1.key }) where spareItems > 0 {
+      let freed = progress.jobsWithoutLetters(open: openLetters.jobs(in: number), spareGaps: &spareGaps)
+      guard !freed.isEmpty else { continue }
+      marks.append(.mark(number, .lettersGone, OffsetSet(freed.prefix(spareItems))))
+      // Each mark repeats the queue's name.
+      spareItems -= freed.count + 1
     }
-    write(pass)
+    write(pass) { [self] _ in hasMissedRequeue ? [] : marks }
   }
 
-  private func write(_ pass: Pass) {
-    pass.coordinator.changeNotes(of: name, completion: finish) { notes in
-      guard isCurrent(in: pass.coordinator) else { return }
-      for (number, offsets) in pass.passed { notes[number].sentEnd = offsets.lowerBound }
-      for (number, progress) in pass.failed {
-        let old = notes[number].review
-        let new = openLetters.review(of: number, progress)
-        let keepsSameJobs = new.hasLetter ? new.floor == old.floor : new.letterCount == old.letterCount
-        if new.hasLetter != old.hasLetter || !keepsSameJobs { notes[number].review = new }
-      }
-    }
+  /// Ends the review with a change of the notes, and with the operations that `change` returns.
+  func write(_ pass: Pass, _ change: (inout QueueNotes) -> [QueueChange.Operation]) {
+    let completion: QueueHandle.Completion = { [self] in finish($0, pass) }
+    pass.coordinator.changeNotes(of: name, completion: completion) { isCurrent(in: pass) ? change(&$0) : [] }
   }
 
-  private func finish(_ error: BrokerError?) {
+  private func finish(_ error: BrokerError?, _ pass: Pass) {
+    let now = pass.coordinator.log.environment.now
+    nextReview = now + min((now - (runningSince ?? now)) * Self.pauseFactor, Self.longestPause)
+    runningSince = nil
     failure = error
-    isRunning = false
   }
 
   /// A reset replaces the queue's reviewer, whose findings would be out of date.
-  private func isCurrent(in coordinator: QueueCoordinator) -> Bool { coordinator.queue(name)?.reviewer === self }
+  private func isCurrent(in pass: Pass) -> Bool { pass.coordinator.queue(name)?.reviewer === self }
 
   /// - Parameter next: gets the first records of the range, and the offset after them. It runs in a later step.
-  private func read(
-    _ offsets: Range<Offset>, of number: PartitionNumber, _ coordinator: QueueCoordinator,
+  func read(
+    _ offsets: Range<Offset>, of number: PartitionNumber, _ pass: Pass,
     _ next: @escaping ([QueueWindow.Item], Offset) -> Void
   ) {
+    let coordinator = pass.coordinator
     let loop = coordinator.log.environment.eventLoop
     coordinator.catalog.window(
       of: number, from: offsets.lowerBound, maximumBytes: Self.readBytes, for: coordinator.queue(name)?.user
     ).hop(to: loop).assumeIsolated().whenComplete { [self] result in
       switch result {
-      case .failure(let error): finish(BrokerError(reading: offsets.lowerBound, error))
+      case .failure(let error): finish(BrokerError(reading: offsets.lowerBound, error), pass)
       case .success(let window):
         // If the letters were removed meanwhile, the next review starts behind them.
-        guard let window, !window.layout.offsets.isEmpty, isCurrent(in: coordinator) else { return finish(nil) }
+        guard let window, !window.layout.offsets.isEmpty, isCurrent(in: pass) else { return finish(nil, pass) }
         let found = window.layout.offsets.clamped(to: offsets)
         loop.assumeIsolated().execute { next(Array(window.items(in: found)), found.upperBound) }
       }

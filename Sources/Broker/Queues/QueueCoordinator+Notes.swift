@@ -6,6 +6,9 @@ import ReplicatedState
 
 /// Reads and writes the ``QueueNotes``.
 extension QueueCoordinator {
+  /// Whether the cluster's version has ``KeptOffsets`` and ``QueueMark``.
+  var tracksKeptOffsets: Bool { log.clusterVersion.has(.gapsForFinishedJobs) }
+
   /// Returns the notes with all proposed changes, and with estimates for the topics that an earlier release has added.
   func notes(of name: String) -> QueueNotes {
     guard let group = stored(name), group.isQueue else { return QueueNotes([:]) }
@@ -57,18 +60,21 @@ extension QueueCoordinator {
     return group.partitions.keys.sorted().compactMap { table?.topic(of: $0) }.filter { seen.insert($0.id).inserted }
   }
 
-  /// Writes nothing if the table has these notes already.
-  func changeNotes(of name: String, completion: @escaping QueueHandle.Completion, _ change: (inout QueueNotes) -> Void)
-  {
+  /// Writes the changed notes in one entry with the operations that `change` returns, and nothing if there are neither.
+  func changeNotes(
+    of name: String, completion: @escaping QueueHandle.Completion,
+    _ change: (inout QueueNotes) -> [QueueChange.Operation]
+  ) {
     // The proposal may answer callers, and what they do then must come before the settings are read.
     log.proposeTurn()
     guard checkLeadership() else { return completion(notLeader) }
     guard let group = stored(name), group.isQueue else { return completion(.queue(.notFound(name))) }
     var notes = notes(of: name)
-    change(&notes)
+    var operations = change(&notes)
     let settings = notes.stored(in: group.settings)
-    guard settings != group.settings else { return completion(nil) }
-    let command = QueueAdminCommand(changes: [QueueChange(name, .configure(user: group.user, settings: settings))])
+    if settings != group.settings { operations.append(.configure(user: group.user, settings: settings)) }
+    guard !operations.isEmpty else { return completion(nil) }
+    let command = QueueAdminCommand(changes: operations.map { QueueChange(name, $0) })
     log.submit(.table(command)) { [self] result in
       guard case .failure(let failure) = result else { return completion(nil) }
       endIfLogWasCut(after: failure)

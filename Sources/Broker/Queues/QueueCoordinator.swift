@@ -24,7 +24,7 @@ final class ActiveQueue {
   var problemThrottle = LogThrottle(interval: .minutes(5))
   var heldSpaceThrottle = LogThrottle(interval: .hours(1))
   var reviewer: LetterReviewer
-  /// The number of administrative changes that are not committed yet.
+  /// The number of administrative changes and requeues that are not committed yet.
   var changesInFlight = 0
 
   init(name: String) {
@@ -51,7 +51,11 @@ final class QueueCoordinator {
   private let logger: Logger
   private(set) var queues: [ExactText: ActiveQueue] = [:]
   private(set) var hasEnded = false
-  private(set) var heldSpace: [HeldSpace] = []
+  /// All held jobs that a description of their queue names, and those among them that need attention.
+  private(set) var heldSpace: [PartitionNumber: HeldSpace] = [:]
+  private(set) var heldSpaceWarnings: [HeldSpace] = []
+  /// The first kept record of each partition at the last look.
+  private var firstHeld: [PartitionNumber: KeptJob] = [:]
   private var scheduled: [QueuePartition] = []
   private var receives: [QueueReceive] = []
   private var isTurnScheduled = false
@@ -196,17 +200,31 @@ final class QueueCoordinator {
 
   // MARK: Held space
 
+  /// Returns those whose first kept record is the same as at the last call. A queue that works off an old backlog has none.
+  func stuck(among held: [HeldJobs]) -> [HeldJobs] {
+    let earlier = exchange(&firstHeld, with: Dictionary(uniqueKeysWithValues: held.map { ($0.partition, $0.first) }))
+    return held.filter { earlier[$0.partition] == $0.first }
+  }
+
   /// Replaces the warnings, and returns them.
-  func warn(of held: [HeldJobs]) -> [HeldSpace] {
-    let known = Set(heldSpace.map(\.jobs.partition))
-    heldSpace = held.compactMap { jobs in name(of: jobs.partition).map { HeldSpace(name: $0, jobs: jobs) } }
-    for space in heldSpace where !known.contains(space.jobs.partition) {
+  ///
+  /// - Parameter held: sorted with the largest first.
+  func warn(of held: [HeldJobs], freeBytes: UInt64, overdue: Set<PartitionNumber>) -> [HeldSpace] {
+    var concerns = Dictionary(uniqueKeysWithValues: overdue.map { ($0, HeldSpace.Concern.pastErasureDeadline) })
+    for jobs in HeldSpace.fillingDisk(held, freeBytes: freeBytes) { concerns[jobs.partition] = .fillsDisk }
+    let spaces = held.compactMap { jobs in
+      name(of: jobs.partition).flatMap { HeldSpace($0, jobs, concern: concerns[jobs.partition]) }
+    }
+    let known = Set(heldSpaceWarnings.map(\.jobs.partition))
+    heldSpace = Dictionary(uniqueKeysWithValues: spaces.map { ($0.jobs.partition, $0) })
+    heldSpaceWarnings = Array(spaces.filter { $0.concern != nil }.prefix(HeldSpace.maximumWarnings))
+    for space in heldSpaceWarnings where !known.contains(space.jobs.partition) {
       guard queue(space.queue)?.heldSpaceThrottle.admit(at: log.environment.now) != nil else { continue }
       logger.warning(
-        "finished jobs are filling the disk",
+        space.concern == .fillsDisk ? "finished jobs are filling the disk" : "finished jobs are overdue for erasure",
         metadata: ["queue": "\(space.queue)", "why": "\(space.problem(namingGroups: true))"])
     }
-    return heldSpace
+    return heldSpaceWarnings
   }
 
   // MARK: Sweeps

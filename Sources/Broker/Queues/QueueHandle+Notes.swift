@@ -13,10 +13,10 @@ extension QueueHandle {
     let group = coordinator.stored(name)
     var stored = group?.settings ?? [:]
     var started = Set<PartitionNumber>()
-    var result: [QueueChange.Operation] = []
+    var others: [QueueChange.Operation] = []
     for operation in operations {
       if case .start(let starts, _) = operation { started.formUnion(starts.keys) }
-      if case .configure(_, let settings) = operation { stored = settings } else { result.append(operation) }
+      if case .configure(_, let settings) = operation { stored = settings } else { others.append(operation) }
     }
     var notes = coordinator.notes(of: name)
     let settings = GroupSettings(stored)
@@ -36,9 +36,10 @@ extension QueueHandle {
         notes.letterTopics.insert(topic.partitions[0])
       }
     }
-    notes.record(operations, after: group?.partitions ?? [:], in: table)
+    let result = notes.record(
+      others, after: group?.partitions ?? [:], in: table, tracksNewPartitions: coordinator.tracksKeptOffsets)
     stored = notes.stored(in: stored)
-    let isConfigured = result.count < operations.count || stored != group?.settings ?? [:]
+    let isConfigured = others.count < operations.count || stored != group?.settings ?? [:]
     return isConfigured ? result + [.configure(user: user, settings: stored)] : result
   }
 
@@ -48,12 +49,7 @@ extension QueueHandle {
   func noteWorked(_ letters: () -> [(partition: PartitionNumber, offsets: Range<Offset>)]) throws(BrokerError) {
     guard settings[.owner] == GroupSettings.redriveOwner else { return }
     var refusal: BrokerError?
-    let completion: Completion = { refusal = $0 }
-    coordinator.changeNotes(of: name, completion: completion) { notes in
-      for (number, offsets) in letters() {
-        notes[number].skipped.extend(over: offsets, logStart: log.topics?.partition(number)?.startOffset ?? Offset(0))
-      }
-    }
+    noteSkipped(letters, in: \.skipped) { refusal = $0 }
     if let refusal { throw refusal }
   }
 
@@ -64,12 +60,31 @@ extension QueueHandle {
   }
 
   /// Keeps letters from counting as sent back when they are accepted.
-  func noteUnsent(_ receipts: [QueueReceipt], completion: @escaping Completion) {
+  ///
+  /// - Parameter areForeign: whether they belong to other queues. The notes leave those out, because they have only
+  ///   one range, and the leader reads the letters instead.
+  func noteUnsent(_ receipts: [QueueReceipt], areForeign: Bool, completion: @escaping Completion) {
+    let letters = receipts.map { ($0.partition, Range(only: $0.offset)) }
+    noteSkipped({ letters }, in: areForeign ? nil : \.unsent, completion: completion)
+  }
+
+  /// - Parameter field: the note that takes the letters of a partition without ``KeptOffsets``.
+  private func noteSkipped(
+    _ letters: () -> [(partition: PartitionNumber, offsets: Range<Offset>)],
+    in field: WritableKeyPath<QueueNotes.Partition, Range<Offset>>?, completion: @escaping Completion
+  ) {
     coordinator.changeNotes(of: name, completion: completion) { notes in
-      for receipt in receipts {
-        let start = log.topics?.partition(receipt.partition)?.startOffset ?? Offset(0)
-        notes[receipt.partition].unsent.extend(over: Range(only: receipt.offset), logStart: start)
+      let progress = coordinator.stored(name)?.partitions
+      var marked: [PartitionNumber: OffsetSet] = [:]
+      for (number, offsets) in letters() {
+        if progress?[number]?.kept != nil {
+          marked[number, default: OffsetSet()].insert(offsets)
+        } else if let field {
+          let start = log.topics?.partition(number)?.startOffset ?? Offset(0)
+          notes[number][keyPath: field].extend(over: offsets, logStart: start)
+        }
       }
+      return marked.sorted { $0.key < $1.key }.map { .mark($0.key, .skipped, $0.value) }
     }
   }
 }

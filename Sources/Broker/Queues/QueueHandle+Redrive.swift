@@ -18,7 +18,7 @@ package struct Requeue: Sendable {
 
 /// Sends jobs back. The caller is a worker of a second queue, on the dead-letter topic.
 extension QueueHandle {
-  /// A requeue restates the unfinished ranges of its partition. So many take 400 KiB of the entry.
+  /// Before cluster version 6, a requeue restates the unfinished ranges of its partition. So many take 400 KiB of the entry.
   private static let maximumRestatedRanges = 10_000
 
   /// Acknowledges, and requeues records of another queue, in one entry. If either is refused, neither happens.
@@ -27,6 +27,7 @@ extension QueueHandle {
     let target = QueueHandle(queues: queues, coordinator: coordinator, name: requeue.queue, caller: caller)
     var planned: (partition: QueuePartition, offsets: [Offset])?
     let finish: (Result<Command.Answer, BrokerError>) -> Void = { result in
+      planned?.partition.queue.changesInFlight -= 1
       if case .failure(let error) = result { return completion(gate.tailor(error, to: caller)) }
       // If the partition was closed meanwhile, its successor has the records from the table.
       if let (partition, offsets) = planned, partition.closure == nil {
@@ -40,6 +41,8 @@ extension QueueHandle {
       let partition = try target.partition(for: requeue)
       let (offsets, operations) = try target.plan(requeuing: requeue.offsets, in: partition)
       planned = (partition, offsets)
+      partition.queue.changesInFlight += 1
+      partition.queue.reviewer.hasMissedRequeue = true
       return operations.map { QueueChange(requeue.queue, $0) }
     }
   }
@@ -80,7 +83,7 @@ extension QueueHandle {
     if let refusal = coordinator.quota.refuse(records: offsets.count, of: partition.queue) { throw refusal }
     // Each range takes a long step and a short one, and half of the entry is left for the request's own records.
     let rangeLimit = min(Self.maximumRestatedRanges, log.batchLimits.maximumBatchBytes / (3 * QueueChanges.stepBytes))
-    guard progress.unfinished.rangeCount <= rangeLimit,
+    guard coordinator.tracksKeptOffsets || progress.unfinished.rangeCount <= rangeLimit,
       progress.unfinished.recordCount + offsets.count <= SharePartition.maximumUnfinished
     else {
       throw .queue(
@@ -88,6 +91,9 @@ extension QueueHandle {
           "queue \(name.debugDescription) has \(progress.unfinished.recordCount) jobs to retry in partition "
             + "\(partition.name.index) of topic \"\(partition.name.topic)\": it takes more when workers have finished some"
         ))
+    }
+    if coordinator.tracksKeptOffsets {
+      return (offsets, [.mark(number, .requeued, OffsetSet(offsets.map(Range.init(only:))))])
     }
     let (start, steps) = progress.requeuing(offsets, at: log.quorumTime?.timestamp ?? .distantPast)
     return (offsets, [.start([number: start], isCopied: false), .advance(number, steps)])

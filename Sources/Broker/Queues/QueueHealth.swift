@@ -32,7 +32,9 @@ extension Queues {
   private static let maximumProblems = 5
 
   /// The sentences about queues in the cluster's status. There are none unless this node leads.
-  package var problems: [String] { blockages + (coordinator?.heldSpace.map { $0.problem(namingGroups: true) } ?? []) }
+  package var problems: [String] {
+    blockages + (coordinator?.heldSpaceWarnings.map { $0.problem(namingGroups: true) } ?? [])
+  }
 
   private var blockages: [String] {
     let blocked = (coordinator?.queues ?? [:]).filter { _, queue in

@@ -53,7 +53,7 @@ final class QueuePartition {
   ) {
     (self.queue, self.name, self.reader, self.coordinator) = (queue, name, reader, coordinator)
     core = SharePartition(progress, settings: queue.settings, clock: coordinator.log.queueClock)
-    core.writesLocks = coordinator.log.clusterVersion.has(.lastingLocks)
+    core.note(coordinator.log.clusterVersion)
     chargedRecords = core.unfinishedCount
     reader.wake = { [self] deadline in wake(at: deadline) }
   }
@@ -103,7 +103,7 @@ final class QueuePartition {
     _ offsets: Range<Offset>, _ kind: AcknowledgementKind, by worker: WorkerID, at now: NIODeadline
   ) -> [SharePartition.Transition] {
     // The version may have been raised since the partition was last served.
-    if !core.writesLocks { core.writesLocks = coordinator.log.clusterVersion.has(.lastingLocks) }
+    if kind == .renew { core.note(coordinator.log.clusterVersion) }
     return core.acknowledge(offsets, kind, by: worker, at: now)
   }
 
@@ -173,7 +173,7 @@ final class QueuePartition {
     // A deleted topic may come back, and its records with the state that they have here.
     guard let extent = reader.partition.extent else { return dismissWaiters(.partitionDeleted) }
     name = coordinator.name(of: number) ?? name
-    core.writesLocks = coordinator.log.clusterVersion.has(.lastingLocks)
+    core.note(coordinator.log.clusterVersion)
     let clock = coordinator.log.queueClock
     core.setClock(clock)
     reader.note(end: extent.end, delay: core.settings.delayMilliseconds, at: clock)

@@ -31,7 +31,7 @@ package struct QueueReport: Sendable {
     package var oldestAge: Duration?
     var heldSpace: HeldSpace?
 
-    /// The reason why the partition is blocked, or else a warning that it fills the disk.
+    /// The reason why the partition is blocked, or else why it keeps finished jobs.
     package var problem: String? { activity.problem ?? heldSpace?.problem(namingGroups: false) }
 
     /// The records that wait for a worker, their delay or their key.
@@ -56,7 +56,7 @@ package struct QueueSnapshot: Sendable {
   fileprivate let ages: (any QueueAges)?
   fileprivate var activities: [ExactText: [PartitionNumber: QueueReport.Activity]] = [:]
   fileprivate var members: [ExactText: Int] = [:]
-  fileprivate var heldSpace: [HeldSpace] = []
+  fileprivate var heldSpace: [PartitionNumber: HeldSpace] = [:]
 
   /// The names of the queues, sorted.
   package var names: [String] { table.groups.filter(\.value.isQueue).map(\.key).sorted().map(\.text) }
@@ -80,7 +80,7 @@ package struct QueueSnapshot: Sendable {
             start: max(progress.start, extent.start), end: extent.end,
             unfinished: progress.unfinished.recordCount + (next..<extent.end).length, totals: progress.totals,
             activity: activities?[number] ?? QueueReport.Activity(),
-            heldSpace: heldSpace.first { $0.jobs.partition == number && $0.queue == name }))
+            heldSpace: heldSpace[number].flatMap { $0.queue == name ? $0 : nil }))
       }
     }
     return report.dated(by: ages, at: time)
@@ -97,7 +97,7 @@ extension Queues {
     else { return nil }
     var snapshot = QueueSnapshot(
       table: table, topics: topics, logExtent: logExtent, time: log.environment.time, ages: ages.withLock { $0 })
-    snapshot.heldSpace = coordinator?.heldSpace ?? []
+    snapshot.heldSpace = coordinator?.heldSpace ?? [:]
     let active = coordinator?.queues ?? [:]
     for queue in names?.compactMap({ active[ExactText($0)] }) ?? Array(active.values) {
       if !queue.members.isEmpty { snapshot.members[ExactText(queue.name)] = queue.members.count }

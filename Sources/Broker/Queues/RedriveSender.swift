@@ -145,11 +145,9 @@ struct RedriveSender {
     _ letters: [ReceivedRecords.Item], as count: WritableKeyPath<RedriveResult, Int>
   ) async throws {
     guard !letters.isEmpty else { return }
-    // Another queue's letter is judged by that queue's redrive.
-    if count != \.foreign {
-      try await redrive.withProgress { (queue, done: @escaping Done) in
-        queue.noteUnsent(letters.map(\.receipt)) { done($0.map { .failure($0) } ?? .success(())) }
-      }
+    let areForeign = count == \.foreign
+    try await redrive.withProgress { (queue, done: @escaping Done) in
+      queue.noteUnsent(letters.map(\.receipt), areForeign: areForeign) { done($0.map { .failure($0) } ?? .success(())) }
     }
     let verdicts = letters.map { ReceiptVerdict($0.receipt, .accept) }
     let ended: [Int] = try await redrive.withProgress { $0.acknowledgeUnchecked(verdicts, completion: $1) }

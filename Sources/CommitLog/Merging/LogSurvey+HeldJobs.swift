@@ -1,44 +1,62 @@
 package import LogFormat
 package import ReplicatedState
 
-/// Finished jobs that stay on the disk, because a partition can only lose records from its start.
+/// The jobs of one partition that stay on the disk though a queue has passed them.
 package struct HeldJobs: Sendable {
   package var partition: PartitionNumber
-  /// The record that keeps the start from moving.
+  /// The record whose reason has to be removed first.
   package var first: KeptJob
   /// The queue that keeps it. If a consumer group does, this is the first of the topic's queues.
   package var queue: String
-  /// The state of the queue's first unfinished job, if it has begun with one.
+  /// The state of that job, if it is the partition's first and the queue has begun with it.
   package var state: UnfinishedRange.State?
   /// An estimate, which takes neighboring jobs to be of one size.
   package var bytes: UInt64
   /// The topic's unlimited age keeps all of them, whatever ``first`` is.
-  package var isKeptForever = false
+  package var isKeptForever: Bool
+  /// Before cluster version 6, finished jobs wait for the first kept record. This is the oldest of them.
+  package var oldestWaiting: Waiting?
+
+  package struct Waiting: Sendable {
+    package var offset: Offset
+    /// The survey knows only the times of its whole segment or run.
+    package var appended: ClosedRange<Timestamp>
+    /// The topic's own age keeps the jobs that were appended after this.
+    package var youngestRemovable: Timestamp
+  }
 }
 
 extension LogSurvey {
   /// Returns the held jobs of the topics that follow their queues, the largest first. A job counts once any queue has
-  /// finished it, so that a forgotten second queue is found too.
+  /// passed it, so that a forgotten second queue is found too.
   package func heldJobs(now: Timestamp) -> [HeldJobs] {
     var queues: [PartitionNumber: [String: QueueProgress]] = [:]
     for (name, group) in state.queues.groups {
       for (number, progress) in group.partitions { queues[number, default: [:]][name.text] = progress }
     }
-    let kept = state.firstKeptJobs
+    let retentions = state.jobRetentions
+    let hasGaps = state.clusterVersion.has(.gapsForFinishedJobs)
     var held: [HeldJobs] = []
     for (number, history) in PartitionHistories(self) {
-      guard let first = kept[number], let all = queues[number], let queue = first.reason.queue ?? all.keys.min() else {
-        continue
-      }
+      guard let retention = retentions[number], let all = queues[number] else { continue }
+      let first = retention.firstKept
       // The history of a mirror's topic has an unlimited age too, but only until the promotion.
       let isKeptForever = state.topics.topic(of: number)?.settings.keepsFinishedJobsForever == true
-      let start = isKeptForever ? history.start : first.offset
-      let age = isKeptForever ? nil : history.settings.retentionMilliseconds
-      let bytes = all.values.map { history.bytes(finishedIn: $0, from: start, olderThan: age, now: now) }.max() ?? 0
-      let state = all[queue]?.unfinished.first(from: first.offset)?.state
+      let going = hasGaps ? retention.removable : OffsetSet(Offset(0)..<first.offset)
+      let offsets = isKeptForever ? retention.passed : retention.passed.subtracting(going)
+      guard let largest = offsets.ranges.max(by: { $0.length < $1.length }) else { continue }
+      var cause = hasGaps && !isKeptForever ? retention.keptJob(at: largest.lowerBound) : first
+      // A trim would take the earlier records too.
+      if cause.reason.needsTrim { cause = first }
+      guard let queue = cause.reason.queue ?? all.keys.min() else { continue }
       held.append(
         HeldJobs(
-          partition: number, first: first, queue: queue, state: state, bytes: bytes, isKeptForever: isKeptForever))
+          partition: number, first: cause, queue: queue,
+          state: cause == first ? all[queue]?.unfinished.first(from: first.offset)?.state : nil,
+          bytes: history.localBytes(
+            of: offsets, appendedBefore: isKeptForever ? nil : history.youngestRemovable(now: now)),
+          isKeptForever: isKeptForever,
+          oldestWaiting: hasGaps ? nil : history.oldest(of: retention.finishedAfterFirstKept, now: now)))
     }
     return held.sorted { ($1.bytes, $0.partition) < ($0.bytes, $1.partition) }
   }
@@ -53,27 +71,42 @@ extension KeptJob.Reason {
     case .unread: nil
     }
   }
+
+  fileprivate var needsTrim: Bool {
+    switch self {
+    case .skipped, .notSentBack: true
+    case .unfinished, .deadLetter, .unread, .unreviewed, .mayNotDelete: false
+    }
+  }
 }
 
 extension PartitionHistory {
-  /// Leaves out the jobs within `age`, in milliseconds, and those in object storage, which need no disk.
-  fileprivate func bytes(
-    finishedIn progress: QueueProgress, from start: Offset, olderThan age: UInt64?, now: Timestamp
-  ) -> UInt64 {
-    let youngest = age.map { now.advanced(by: .zero - .milliseconds($0)) } ?? .distantFuture
-    let first = max(start, storedEnd ?? start)
-    guard first < progress.next else { return 0 }
+  /// The topic's own age keeps the jobs that were appended later.
+  fileprivate func youngestRemovable(now: Timestamp) -> Timestamp? {
+    settings.retentionMilliseconds.map { now.advanced(by: .zero - .milliseconds($0)) }
+  }
+
+  /// Leaves out the jobs in object storage, which need no disk.
+  fileprivate func localBytes(of offsets: OffsetSet, appendedBefore time: Timestamp?) -> UInt64 {
+    let youngest = time ?? .distantFuture
     var bytes = 0.0
-    for (run, _) in runs where run.times.upperBound < youngest {
-      let begun = run.offsets.clamped(to: first..<progress.next)
-      var finished = begun.length
-      var position = begun.lowerBound
-      while let open = progress.unfinished.first(from: position)?.offsets, open.overlaps(begun) {
-        finished -= open.clamped(to: begun).length
-        position = open.upperBound
-      }
-      if finished > 0 { bytes += Double(run.bytes) * Double(finished) / Double(run.offsets.length) }
+    for (run, _) in runs where run.times.upperBound < youngest && run.offsets.lowerBound >= storedEnd ?? start {
+      let count = offsets.clamped(to: run.offsets).ranges.reduce(0) { $0 + $1.length }
+      if count > 0 { bytes += Double(run.bytes) * Double(count) / Double(run.offsets.length) }
     }
     return UInt64(bytes)
+  }
+
+  /// Returns nil if the topic's own age keeps all of these jobs anyway.
+  fileprivate func oldest(of offsets: OffsetSet, now: Timestamp) -> HeldJobs.Waiting? {
+    for (run, _) in runs where run.bytes > 0 {
+      guard let offset = offsets.first(from: run.offsets.lowerBound)?.lowerBound, run.offsets.contains(offset) else {
+        continue
+      }
+      let youngest = youngestRemovable(now: now) ?? now
+      guard run.times.lowerBound <= youngest else { return nil }
+      return HeldJobs.Waiting(offset: offset, appended: run.times, youngestRemovable: youngest)
+    }
+    return nil
   }
 }

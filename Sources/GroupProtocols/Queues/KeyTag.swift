@@ -1,23 +1,40 @@
-/// A short hash of a locked record's key, from which a new leader knows the key even if the record is gone.
-///
-/// The table has no field for it. So a lock is stored with its duration raised to the next second, and with the tag as
-/// the milliseconds. A leader that knows no tags merely inherits a lock that is up to two seconds longer.
-struct KeyTag: Hashable, Sendable {
-  /// A tag is less than this, the milliseconds of a second.
-  private static let count: UInt32 = 1000
+import ReplicatedState
 
-  /// It is 1 for a record without a key. It is never 0, because locks without a tag mostly last whole seconds.
-  private let value: UInt32
+/// A hash of a locked record's key, from which a new leader knows the key even if the record is gone.
+enum KeyTag: Hashable, Sendable {
+  /// The value of ``UnfinishedRange/State/keyHash``.
+  case full(UInt64)
+  /// Cluster version 5 has no field for a hash. So a lock is stored with its duration raised to the next second, and with
+  /// this as the milliseconds. A leader that knows no tags merely inherits a lock that is up to two seconds longer.
+  case short(UInt32)
 
-  init(_ key: KeyHash?) { value = key.map { 2 + UInt32($0.value % UInt64(Self.count - 2)) } ?? 1 }
+  /// A short tag is less than this, the milliseconds of a second.
+  private static let shortCount: UInt32 = 1000
 
-  /// Returns nil if the lock was stored without a tag, or under another duration than the queue has now.
-  init?(storedMilliseconds: UInt32, settings: GroupSettings) {
-    value = storedMilliseconds % Self.count
-    guard value > 0, self.storedMilliseconds(settings) == storedMilliseconds else { return nil }
+  /// The value is 1 for a record without a key. It is never 0, which stands for a lock without a tag.
+  init(_ key: KeyHash?, isFull: Bool) {
+    if isFull {
+      self = .full(key.map { max(2, $0.value) } ?? 1)
+    } else {
+      self = .short(key.map { 2 + UInt32($0.value % UInt64(Self.shortCount - 2)) } ?? 1)
+    }
   }
 
+  /// Returns nil if the lock was stored without a tag, or with a short one under another duration than the queue has now.
+  init?(of lock: UnfinishedRange.State, settings: GroupSettings) {
+    guard lock.keyHash == 0 else {
+      self = .full(lock.keyHash)
+      return
+    }
+    let value = lock.backoffMilliseconds % Self.shortCount
+    self = .short(value)
+    guard value > 0, storedMilliseconds(settings) == lock.backoffMilliseconds else { return nil }
+  }
+
+  var storedHash: UInt64 { if case .full(let hash) = self { hash } else { 0 } }
+
   func storedMilliseconds(_ settings: GroupSettings) -> UInt32 {
-    (settings.lockMilliseconds / Self.count + 1) * Self.count + value
+    guard case .short(let value) = self else { return settings.lockMilliseconds }
+    return (settings.lockMilliseconds / Self.shortCount + 1) * Self.shortCount + value
   }
 }

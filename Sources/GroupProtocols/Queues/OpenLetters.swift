@@ -1,68 +1,63 @@
 package import LogFormat
 package import ReplicatedState
 
-/// Finds, in each partition of a queue, the first job whose dead letter can still be redriven.
+/// Finds the jobs of a queue whose dead letters can still be redriven.
 ///
-/// Letters are not in the order of their jobs, so all have to be read. They are read again only when a result ends.
+/// Letters are not in the order of their jobs, so all have to be read. They are read again when one of them is closed.
 package struct OpenLetters: Sendable {
-  /// A partition of the dead-letter topic.
-  package struct Source: Sendable {
-    var offsets: Range<Offset>
-    var redrive: QueueProgress?
-    var skipped: Range<Offset>
-
-    /// - Parameter skipped: the letters that the redrive's queue has passed without sending them, which a reset undoes.
-    package init(offsets: Range<Offset>, redrive: QueueProgress?, skipped: Range<Offset>) {
-      let first = min(redrive?.start ?? Offset(0), skipped.overlaps(offsets) ? skipped.lowerBound : Offset(.max))
-      self.offsets = offsets.clamped(to: first..<Offset(.max))
-      self.redrive = redrive
-      self.skipped = skipped
-    }
-
-    func isOpen(_ offset: Offset) -> Bool {
-      offsets.contains(offset) && (redrive?.isFinished(offset) != true || skipped.contains(offset))
-    }
-  }
-
-  private var sources: [PartitionNumber: Source] = [:]
-  private var jobStarts: [PartitionNumber: Offset] = [:]
+  /// The letters that can be redriven, by partition of the dead-letter topics.
+  private var sources: [PartitionNumber: OffsetSet] = [:]
   private var readEnds: [PartitionNumber: Offset] = [:]
-  private var firsts: [PartitionNumber: (job: Offset, source: PartitionNumber, letter: Offset)] = [:]
+  private var jobs: [PartitionNumber: OffsetSet] = [:]
 
   package init() {}
 
-  /// - Parameter jobStarts: the first offset that each partition of jobs still has.
-  package mutating func update(sources new: [PartitionNumber: Source], jobStarts starts: [PartitionNumber: Offset]) {
-    let resultsHold = firsts.allSatisfy { number, first in
-      new[first.source]?.isOpen(first.letter) == true && first.job >= starts[number] ?? Offset(0)
+  /// - Parameter partitions: those whose jobs are wanted.
+  package mutating func update(sources new: [PartitionNumber: OffsetSet], partitions: [PartitionNumber]) {
+    let resultsHold = readEnds.allSatisfy { number, end in
+      new[number]?.clamped(to: Offset(0)..<end) == sources[number]?.clamped(to: Offset(0)..<end)
     }
-    let wentBack = sources.contains { new[$0.key]?.offsets.lowerBound ?? Offset(0) < $0.value.offsets.lowerBound }
-    if !resultsHold || wentBack || starts.keys != jobStarts.keys { self = OpenLetters() }
+    if !resultsHold || Set(partitions) != Set(jobs.keys) {
+      readEnds = [:]
+      jobs = Dictionary(uniqueKeysWithValues: partitions.map { ($0, OffsetSet()) })
+    }
     sources = new
-    jobStarts = starts
   }
 
   /// The place to read next. It is nil once the results are complete.
   package var nextRead: (source: PartitionNumber, offsets: Range<Offset>)? {
-    sources.map { ($0.key, $0.value.offsets.clamped(to: (readEnds[$0.key] ?? Offset(0))..<Offset(.max))) }
-      .filter { !$0.1.isEmpty }.min { $0.0 < $1.0 }
+    sources.compactMap { number, open in
+      guard let first = open.first(from: readEnds[number] ?? Offset(0)), let last = open.ranges.last else { return nil }
+      return (number, first.lowerBound..<last.upperBound)
+    }.min { $0.source < $1.source }
   }
 
   package mutating func add(letter: Offset, in source: PartitionNumber, job: Offset, in number: PartitionNumber) {
-    guard sources[source]?.isOpen(letter) == true, let start = jobStarts[number], job >= start,
-      job < firsts[number]?.job ?? Offset(.max)
-    else { return }
-    firsts[number] = (job, source, letter)
+    // A client can write a letter with any offset.
+    guard sources[source]?.contains(letter) == true, job < Offset(.max) else { return }
+    jobs[number]?.insert(Range(only: job))
   }
 
-  package mutating func finishRead(of source: PartitionNumber, before end: Offset) { readEnds[source] = end }
+  package mutating func finishRead(of source: PartitionNumber, before end: Offset) {
+    readEnds[source] = end
+    // The table could not take more gaps either.
+    guard jobs.values.reduce(0, { $0 + $1.gapCount }) > QueueTable.maximumKeptGaps else { return }
+    for (number, found) in jobs { jobs[number]?.fillGaps(leaving: found.gapCount / 2) }
+  }
 
-  /// - Parameter progress: the queue's progress at the time of the last update.
-  package func review(of number: PartitionNumber, _ progress: QueueProgress) -> QueueNotes.Review {
+  package func jobs(in number: PartitionNumber) -> OffsetSet { jobs[number] ?? OffsetSet() }
+
+  /// Returns the results as the notes of cluster versions 4 and 5 have them.
+  ///
+  /// - Parameters:
+  ///   - progress: the queue's progress at the time of the last update.
+  ///   - start: the first offset that the partition still has.
+  package func review(of number: PartitionNumber, _ progress: QueueProgress, from start: Offset) -> QueueNotes.Review {
+    let first = jobs(in: number).first(from: start)?.lowerBound
     var review = QueueNotes.Review()
     review.letterCount = progress.totals.deadLetters
-    review.floor = min(progress.start, firsts[number]?.job ?? progress.start)
-    review.hasLetter = firsts[number] != nil
+    review.floor = min(progress.start, first ?? progress.start)
+    review.hasLetter = first != nil
     return review
   }
 }

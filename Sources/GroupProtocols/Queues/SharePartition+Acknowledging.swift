@@ -46,8 +46,10 @@ extension SharePartition {
   }
 
   private func renewing(_ lock: RecordLocks.Lock) -> [Transition] {
-    guard lock.isStored else { return storing(lock, from: .renewal) }
-    return storedDurations(of: lock.offsets).map { offsets, milliseconds in
+    // A lock lacks its hash if it was granted before key order was switched on, or before cluster version 6.
+    let mayLackHash = writesKeyHashes && settings.hasKeyOrder
+    guard lock.isStored, !mayLackHash else { return storing(lock, from: .renewal) }
+    return storedLocks(of: lock.offsets).map { offsets, milliseconds, _ in
       Transition(step: QueueStep(offsets, .renewed(lock.worker, milliseconds: milliseconds)), origin: .renewal)
     }
   }

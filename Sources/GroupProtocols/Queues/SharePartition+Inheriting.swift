@@ -10,9 +10,9 @@ extension SharePartition {
   private static let inheritedLockGrace = TimeAmount.seconds(10)
 
   mutating func inherit(_ range: UnfinishedRange, from worker: WorkerID) {
-    let tag = KeyTag(storedMilliseconds: range.state.backoffMilliseconds, settings: settings)
+    let tag = KeyTag(of: range.state, settings: settings)
     var state = range.state
-    if tag != nil { state.backoffMilliseconds = settings.lockMilliseconds }
+    if case .short? = tag { state.backoffMilliseconds = settings.lockMilliseconds }
     let whole = max(settings.lockDuration, .milliseconds(Int64(state.backoffMilliseconds)))
     let deadline = clock.now + min(whole, clock.rest(of: state) + Self.inheritedLockGrace)
     if clock.ages == nil { undatedLocks.append((UnfinishedRange(range.offsets, state), deadline)) }
@@ -41,22 +41,25 @@ extension SharePartition {
     unknownKeys.unread.isEmpty ? unknownKeys.untagged.first?.offsets.lowerBound : nil
   }
 
-  /// Returns the durations with which the locks of these records are stored for the next leader.
-  func storedDurations(of offsets: Range<Offset>) -> [(offsets: Range<Offset>, milliseconds: UInt32)] {
-    guard settings.hasKeyOrder else { return [(offsets, settings.lockMilliseconds)] }
+  /// Returns the durations and the hashes with which the locks of these records are stored for the next leader.
+  func storedLocks(of offsets: Range<Offset>) -> [(offsets: Range<Offset>, milliseconds: UInt32, keyHash: UInt64)] {
+    guard settings.hasKeyOrder else { return [(offsets, settings.lockMilliseconds, 0)] }
     return (0..<offsets.length).map { distance in
       let offset = offsets.lowerBound.advanced(by: distance)
-      let isUntagged = unknownKeys.untagged.first(from: offset)?.offsets.lowerBound == offset
-      let tag = unknownKeys.tags[offset] ?? KeyTag(order.key(at: offset))
-      return (Range(only: offset), isUntagged ? settings.lockMilliseconds : tag.storedMilliseconds(settings))
+      guard unknownKeys.untagged.first(from: offset)?.offsets.lowerBound != offset else {
+        return (Range(only: offset), settings.lockMilliseconds, 0)
+      }
+      let tag = unknownKeys.tags[offset] ?? KeyTag(order.key(at: offset), isFull: writesKeyHashes)
+      return (Range(only: offset), tag.storedMilliseconds(settings), tag.storedHash)
     }
   }
 
   /// Returns the transitions that put a lock into the table.
   func storing(_ lock: RecordLocks.Lock, from origin: Transition.Origin) -> [Transition] {
-    storedDurations(of: lock.offsets).map { offsets, milliseconds in
+    storedLocks(of: lock.offsets).map { offsets, milliseconds, keyHash in
       var state = UnfinishedRange.State(deliveries: lock.deliveries, backoffMilliseconds: milliseconds)
       state.holder = lock.worker
+      state.keyHash = keyHash
       return Transition(step: QueueStep(offsets, .unfinished(state)), origin: origin)
     }
   }

@@ -33,6 +33,8 @@ package struct SharePartition: Sendable {
   package var settings: GroupSettings
   /// Whether the cluster's version has locks in the log.
   package var writesLocks = false
+  /// Whether those locks have a field for the hash of a key.
+  package var writesKeyHashes = false
   /// The first offset that this value knows nothing of.
   package internal(set) var next: Offset
   /// The unfinished records before ``next``.
@@ -81,6 +83,11 @@ package struct SharePartition: Sendable {
         restore(range)
       }
     }
+  }
+
+  package mutating func note(_ version: ClusterVersion) {
+    writesLocks = version.has(.lastingLocks)
+    writesKeyHashes = version.has(.keyHashesInLocks)
   }
 
   package var lockedCount: Int { locks.recordCount + reservedLocks }

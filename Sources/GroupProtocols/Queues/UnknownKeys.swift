@@ -26,8 +26,9 @@ struct UnknownKeys: Sendable {
   ///
   /// - Returns: whether the record has to wait.
   mutating func holdUp(_ record: UnfinishedRange, key: KeyHash) -> Bool {
-    let tag = KeyTag(key)
-    guard byTag[tag] != nil else { return false }
+    guard !byTag.isEmpty,
+      let tag = [KeyTag(key, isFull: true), KeyTag(key, isFull: false)].first(where: { byTag[$0] != nil })
+    else { return false }
     byTag[tag]?.waiting.append(record)
     waitingCount += 1
     return true

@@ -28,7 +28,26 @@ extension QueueChange.Operation {
     case .start(let starts, _):
       return starts.sorted { $0.key < $1.key }.map { "partition \($0.key.rawValue) starts at \($0.value.rawValue)" }
     case .advance(let partition, let steps): return steps.map { "partition \(partition.rawValue) \($0.line)" }
+    case .track(let tracked):
+      return tracked.sorted { $0.key < $1.key }.map { partition, kept in
+        "partition \(partition.rawValue) has skipped \(kept.skipped.text), and dead letters for \(kept.lettered.text)"
+      }
+    case .mark(let partition, let mark, let offsets):
+      let what =
+        switch mark {
+        case .requeued: "requeued"
+        case .skipped: "marked as skipped"
+        case .lettersGone: "without dead letters"
+        }
+      return ["partition \(partition.rawValue) \(offsets.text) \(what)"]
     }
+  }
+}
+
+extension OffsetSet {
+  fileprivate var text: String {
+    let parts = ranges.map { "\($0.lowerBound.rawValue) up to \($0.upperBound.rawValue)" }
+    return isEmpty ? "no offsets" : "offsets " + parts.joined(separator: ", ")
   }
 }
 

@@ -5,8 +5,8 @@ import ProgLogClient
 enum SkippedJobs {
   static func warn(in topic: String) {
     Terminal.complain(
-      "skipped records stay in topic \(topic), with all later ones, until another queue finishes them or you remove "
-        + "them with 'logctl topics trim'")
+      "skipped records stay in topic \(topic) until another queue finishes them or you remove them with "
+        + "'logctl topics trim'. Before cluster version 6, all later records stay too")
   }
 
   static func warn(in topics: [String], _ connection: ConnectionOptions) async {

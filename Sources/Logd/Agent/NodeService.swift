@@ -124,7 +124,7 @@ struct NodeService: Service {
       FileReloader(
         security: security, files: files, mounted: mounted, requests: reloads, readers: readers, logger: logger))
     services += metricsServices(broker)
-    services.append(HeldSpaceService(broker: broker))
+    services.append(HeldSpaceService(broker: broker, erasureDeadline: configuration.files.erasure?.deadline))
     let uploads = OpenConnections()
     services.append(LinkShareService(replica: replica, clients: keeper, uploads: uploads))
     services.append(LeadershipService(replica: replica, timeout: configuration.shutdownTimeout / 2))

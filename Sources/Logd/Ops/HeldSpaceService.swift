@@ -4,12 +4,13 @@ import NIOCore
 import ReplicaInterface
 import ServiceLifecycle
 
-/// Looks for finished jobs that fill the disk, and keeps a gauge for each warning.
+/// Looks for finished jobs that fill the disk or should have been erased, and keeps a gauge for each warning.
 struct HeldSpaceService: Service {
   /// A look reads only the segments that are new since the last one.
   private static let interval = Duration.seconds(5)
 
   let broker: Broker
+  let erasureDeadline: Duration?
 
   func run() async throws {
     try? await cancelWhenGracefulShutdown {
@@ -17,7 +18,7 @@ struct HeldSpaceService: Service {
       while true {
         try await Task.sleep(for: Self.interval)
         let warnings = try await broker.environment.eventLoop.flatSubmit {
-          broker.queues.reviewHeldSpace(with: broker.diskUsage)
+          broker.queues.reviewHeldSpace(with: broker.diskUsage, erasureDeadline: erasureDeadline)
         }.get()
         var outdated = exchange(&gauges, with: [:])
         for warning in warnings {

@@ -174,3 +174,17 @@ def test_a_job_that_keeps_finished_ones_is_named_early_with_a_remedy_that_works(
         )
         eventually("the warning ends", lambda: not problems(), every=0.2)
         assert len(node.log_lines("finished jobs are filling the disk")) == 1
+
+
+def test_jobs_behind_a_dead_letter_are_named_in_version_5(start):
+    node = start("--initial-cluster-version=5", "--erase-within=10s")
+    queue = create(node, "emails", "--delete-finished")
+    node.produce("emails", *range(20))
+    queue.settle(queue.take(), "reject")
+    queue.settle(queue.take(19))
+    cause = 'the job at offset 0 is a dead letter of queue "emails"'
+    eventually("describe names it", lambda: cause.encode() in node.logctl("queues", "describe", "emails"), every=0.2)
+    (problem,) = eventually("the status warns", lambda: node.admin("Admin/GetStatus").get("queue_problems"), every=0.2)
+    assert f"older than the deadline for erasure, because {cause}" in problem
+    gauge = 'proglog_queue_held_bytes{partition="0",queue="emails",topic="emails"}'
+    eventually("the gauge is set", lambda: node.metric(gauge, 0) > 0)

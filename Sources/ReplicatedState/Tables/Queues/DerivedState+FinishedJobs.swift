@@ -1,6 +1,6 @@
 package import LogFormat
 
-/// The first record that a partition must keep, in a topic that follows its queues.
+/// A record that a partition must keep, in a topic that follows its queues.
 package struct KeptJob: Hashable, Sendable {
   /// If a record has two reasons, the earlier case is reported.
   package enum Reason: Hashable, Comparable, Sendable {
@@ -28,10 +28,8 @@ package struct KeptJob: Hashable, Sendable {
 }
 
 extension DerivedState {
-  /// Decides how far the topics that follow their queues may be deleted. A topic without a queue is left out.
-  ///
-  /// Every queue and consumer group can keep a record, but only a queue with the authority can let it go.
-  package var firstKeptJobs: [PartitionNumber: KeptJob] {
+  /// The rule for each partition of the topics that follow their queues. A topic without a queue is left out.
+  package var jobRetentions: [PartitionNumber: JobRetention] {
     var following: [PartitionNumber: Topic.Partitions] = [:]
     for topic in topics.topicsByName + topics.deletedTopics where topic.settings.followsQueues {
       for number in topic.partitions { following[number] = topic.partitions }
@@ -42,41 +40,28 @@ extension DerivedState {
       Set(numbers.compactMap { following[$0]?[0] }).compactMap { following[$0] }
     }
     let letterTopics = letterTopics
-    var positions: [PartitionNumber: [QueuePosition]] = [:]
+    var retentions: [PartitionNumber: JobRetention] = [:]
     for (name, group) in queues.groups {
       let followed = followingTopics(of: group.partitions.keys)
       let notes = QueueNotes(followed.isEmpty ? [:] : group.settings)
       for partitions in followed {
         for number in partitions {
-          let position = QueuePosition(
-            queue: name.text, progress: group.partitions[number] ?? QueueProgress(start: Offset(0)),
-            authority: notes.authorities[partitions[0]], note: notes[number],
-            isInLetterTopic: letterTopics.contains(partitions[0]))
-          positions[number, default: []].append(position)
+          retentions[number, default: JobRetention(start: topics.partition(number)?.startOffset ?? Offset(0))].add(
+            queue: name.text, group.partitions[number] ?? QueueProgress(start: Offset(0)), note: notes[number],
+            authority: notes.authorities[partitions[0]], isInLetterTopic: letterTopics.contains(partitions[0]))
         }
       }
     }
-    var unread: [PartitionNumber: [KeptJob]] = [:]
     for (name, group) in groups.groups {
       for number in followingTopics(of: group.offsets.keys).joined() {
-        let offset = Offset(UInt64(clamping: group.offsets[number]?.offset ?? 0))
-        unread[number, default: []].append(KeptJob(offset, .unread(group: name)))
+        retentions[number]?.add(group: name, at: Offset(UInt64(clamping: group.offsets[number]?.offset ?? 0)))
       }
     }
-    var kept: [PartitionNumber: KeptJob] = [:]
-    for (number, positions) in positions {
-      let start = topics.partition(number)?.startOffset ?? Offset(0)
-      let needs = positions.flatMap(\.needs) + unread[number, default: []]
-      let all = needs + positions.endOfFinished(from: start)
-      kept[number] = all.map { KeptJob(max(start, $0.offset), $0.reason) }
-        .min { ($0.offset, $0.reason) < ($1.offset, $1.reason) }
-      // Users are advised to trim up to that end, which must take nothing that somebody needs.
-      if case .skipped(let queue, let end)? = kept[number]?.reason {
-        kept[number]?.reason = .skipped(queue: queue, end: needs.map(\.offset).reduce(end, min))
-      }
-    }
-    return kept
+    return retentions
   }
+
+  /// The start of each partition may move as far as this record.
+  package var firstKeptJobs: [PartitionNumber: KeptJob] { jobRetentions.mapValues(\.firstKept) }
 
   /// The first partitions of the topics that may have dead letters. A topic's own setting can be taken away while
   /// a queue can still redrive from it.
@@ -96,7 +81,10 @@ extension DerivedState {
 
   /// The offsets whose records a merge may remove as finished jobs, wherever they lie. The ranges of a partition ascend,
   /// do not touch, and end after its start. They may cover markers and records that are gone already.
-  package var removableJobs: [PartitionNumber: [Range<Offset>]] { [:] }
+  package var removableJobs: [PartitionNumber: [Range<Offset>]] {
+    guard clusterVersion.has(.gapsForFinishedJobs) else { return [:] }
+    return jobRetentions.mapValues(\.removable.ranges).filter { !$0.value.isEmpty }
+  }
 
   /// The offsets of ``firstKeptJobs``.
   package var finishedOffsets: [PartitionNumber: Offset] { firstKeptJobs.mapValues(\.offset) }
@@ -109,48 +97,5 @@ extension DerivedState {
       if following.contains(where: { $0.value > finished[$0.key] ?? Offset(0) }) { return true }
     }
     return false
-  }
-}
-
-/// One queue in one partition.
-private struct QueuePosition {
-  var queue: String
-  var progress: QueueProgress
-  var authority: QueueNotes.Authority?
-  var note: QueueNotes.Partition
-  var isInLetterTopic: Bool
-
-  /// The records that the queue may still deliver.
-  var needs: [KeptJob] {
-    let unfinished = KeptJob(progress.start, .unfinished(queue: queue))
-    let review = note.review
-    guard review.hasLetter || review.letterCount != progress.totals.deadLetters else { return [unfinished] }
-    return [
-      unfinished, KeptJob(review.floor, review.hasLetter ? .deadLetter(queue: queue) : .unreviewed(queue: queue)),
-    ]
-  }
-
-  /// Returns the first record from `offset` on that may not be deleted on this queue's word.
-  func endOfFinished(from offset: Offset) -> KeptJob {
-    if isInLetterTopic, authority != .sentLetters { return KeptJob(offset, .notSentBack(queue: queue)) }
-    switch authority {
-    case nil: return KeptJob(offset, .unreviewed(queue: queue))
-    case .nothing: return KeptJob(offset, .mayNotDelete(queue: queue))
-    case .sentLetters: return KeptJob(max(offset, note.sentEnd), .notSentBack(queue: queue))
-    case .finishedJobs:
-      guard offset < note.skipped.upperBound else {
-        return KeptJob(max(offset, progress.start), .unfinished(queue: queue))
-      }
-      return KeptJob(max(offset, note.skipped.lowerBound), .skipped(queue: queue, end: note.skipped.upperBound))
-    }
-  }
-}
-
-extension [QueuePosition] {
-  /// Returns the first record that no queue lets go, with each queue's reason. One may finish what another has skipped.
-  fileprivate func endOfFinished(from start: Offset) -> [KeptJob] {
-    var offset = start
-    while let end = map({ $0.endOfFinished(from: offset).offset }).max(), end > offset { offset = end }
-    return map { $0.endOfFinished(from: offset) }
   }
 }

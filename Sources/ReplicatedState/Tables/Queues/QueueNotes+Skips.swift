@@ -3,23 +3,32 @@ package import LogFormat
 extension QueueNotes {
   /// Notes the records that an administrative change passes over or brings back. Only workers finish records.
   ///
-  /// - Parameter progress: the queue's progress before the change.
+  /// - Parameters:
+  ///   - progress: the queue's progress before the change.
+  ///   - tracksNewPartitions: whether the cluster's version has ``KeptOffsets``.
+  /// - Returns: the operations, with those that tell the partitions which have ``KeptOffsets``.
   package mutating func record(
-    _ operations: [QueueChange.Operation], after progress: [PartitionNumber: QueueProgress], in topics: TopicTable
-  ) {
+    _ operations: [QueueChange.Operation], after progress: [PartitionNumber: QueueProgress], in topics: TopicTable,
+    tracksNewPartitions: Bool
+  ) -> [QueueChange.Operation] {
     func skip(_ offsets: Range<Offset>, in number: PartitionNumber) {
       guard let logStart = topics.partition(number)?.startOffset else { return }
       self[number].skipped.extend(
         over: offsets.clamped(to: (progress[number]?.start ?? logStart)..<Offset(.max)), logStart: logStart)
     }
+    var result: [QueueChange.Operation] = []
+    var added = Set<PartitionNumber>()
     for operation in operations {
       switch operation {
-      case .declare, .configure: break
+      case .declare, .configure, .track, .mark: break
       case .delete: removeAll { _ in true }
       case .forget(let numbers): removeAll(where: Set(numbers).contains)
+      case .advance(let number, let steps) where progress[number]?.kept != nil:
+        result.append(.mark(number, .skipped, OffsetSet(steps.map(\.offsets))))
       case .advance(let number, let steps): for step in steps { skip(step.offsets, in: number) }
       case .start(let starts, _):
-        for (number, start) in starts {
+        for (number, start) in starts where progress[number]?.kept == nil {
+          if progress[number] == nil, number != .log { added.insert(number) }
           let earlier = progress[number] == nil ? Partition() : self[number]
           self[number] = Partition()
           self[number].skipped = earlier.skipped.clamped(to: Offset(0)..<start)
@@ -27,8 +36,16 @@ extension QueueNotes {
           skip(Offset(0)..<start, in: number)
         }
       }
+      result.append(operation)
     }
     removeAll { !topics.contains($0) }
+    guard tracksNewPartitions, !added.isEmpty else { return result }
+    var tracked: [PartitionNumber: KeptOffsets] = [:]
+    for number in added {
+      tracked[number] = self[number].kept(by: QueueProgress(start: Offset(0)), before: Offset(.max))
+      self[number] = Partition()
+    }
+    return result + [.track(tracked)]
   }
 }
 

@@ -3,7 +3,8 @@ package import LogFormat
 /// The facts that retention needs about a queue and that its progress does not show: whether it may delete, which
 /// records it has skipped, and which jobs have dead letters.
 ///
-/// The leader stores them among the group's settings, where every release keeps names that it does not know.
+/// The leader stores them among the group's settings, where every release keeps names that it does not know. From
+/// cluster version 6 on, ``KeptOffsets`` replace the notes about partitions.
 package struct QueueNotes: Hashable, Sendable {
   /// The records of a topic that retention may delete on a queue's word.
   package enum Authority: String, Sendable {
@@ -33,6 +34,18 @@ package struct QueueNotes: Hashable, Sendable {
     package var sentEnd = Offset(0)
     /// The smallest range with all of its own letters that a redrive has accepted without sending them back.
     package var unsent = Offset(0)..<Offset(0)
+
+    package init() {}
+
+    /// Returns all offsets before `end` that the note leaves in doubt.
+    package func kept(by progress: QueueProgress, before end: Offset) -> KeptOffsets {
+      var kept = KeptOffsets()
+      kept.skipped = OffsetSet([skipped, unsent]).clamped(to: Offset(0)..<end)
+      if review.hasLetter || review.letterCount != progress.totals.deadLetters {
+        kept.lettered = OffsetSet(min(review.floor, end)..<end)
+      }
+      return kept
+    }
   }
 
   private static let prefix = "proglog.internal.retention."

@@ -7,7 +7,7 @@ extension QueueProgress {
 
   /// Returns a new start, and the steps from there, which make finished records unfinished and leave all others as they are.
   ///
-  /// The format has no step that brings a record back. So the steps restate all unfinished ranges, with the rest of their backoffs.
+  /// Cluster versions 4 and 5 cannot bring a record back. So the steps restate all unfinished ranges, with the rest of their backoffs.
   ///
   /// - Parameter offsets: distinct offsets that are finished.
   package func requeuing(_ offsets: [Offset], at time: Timestamp) -> (start: Offset, steps: [QueueStep]) {

@@ -47,6 +47,8 @@ package struct QueueProgress: Hashable, Sendable {
   package internal(set) var totals = Totals()
   /// Whether a mirror has set the start, and nothing was delivered since.
   package internal(set) var isCopied = false
+  /// It is nil before cluster version 6, and until the leader has converted the partition's ``QueueNotes``.
+  package internal(set) var kept: KeptOffsets?
 
   package init(start: Offset) { next = start }
 
@@ -75,7 +77,9 @@ package struct QueueProgress: Hashable, Sendable {
         }
         unfinished.insert(range)
       case .finished(.accepted): totals.accepted &+= count
-      case .finished(.deadLetter): totals.deadLetters &+= count
+      case .finished(.deadLetter):
+        totals.deadLetters &+= count
+        kept?.lettered.insert(found.offsets)
       case .finished(.dropped): totals.dropped &+= count
       case .finished(.expired): totals.expired &+= count
       case .finished(.skipped): break

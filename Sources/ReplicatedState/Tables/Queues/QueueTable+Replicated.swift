@@ -6,8 +6,9 @@ extension QueueTable: ReplicatedTable {
   package static let feature = Feature.queues
   package static let entryKind = BatchKind.queueChanges
   package static let sectionTag: UInt32 = 10
-  /// A new leader may admit a little more than the limit before it has counted all queues.
-  package static let maximumEncodedBytes = StateLimits.largest.groupBytes / 4 * 5
+  /// A lock with the hash of its key takes half as much again as it is charged, and the ``KeptOffsets`` are not charged.
+  /// A new leader may also admit a little more than the limit before it has counted all queues.
+  package static let maximumEncodedBytes = StateLimits.largest.groupBytes / 8 * 13
   package static var largeBytes: (@Sendable (Self) -> Int)? { { $0.byteCount } }
   package static let movesOffsets = false
   package static var storage: WritableKeyPath<DerivedState, Self> { \.queues }
@@ -41,6 +42,7 @@ extension QueueTable: ReplicatedTable {
       guard group.isQueue || group.partitions.isEmpty else { throw .invalid("a group that is no queue has partitions") }
       groups[name] = group
       byteCount += buffer.readerIndex - start
+      for progress in group.partitions.values { keptGapCount += progress.kept?.gapCount ?? 0 }
       last = name
     }
   }
@@ -55,29 +57,41 @@ extension QueueTable.Group {
   }
 }
 
+extension UnfinishedRange.State {
+  var lockBytes: Int { holder == nil ? 0 : keyHash == 0 ? 8 : 2 * 8 }
+}
+
 extension QueueProgress {
   private static let (headerBytes, rangeBytes) = (4 + 5 * 8 + 1 + 4, 2 * 8 + 7 + 8)
+  private static let copiedFlag: UInt8 = 1
+  private static let keptFlag: UInt8 = 2
 
   var byteCount: Int {
-    Self.headerBytes + unfinished.rangeCount * Self.rangeBytes + unfinished.lockCount * MemoryLayout<WorkerID>.size
+    let keptBytes = kept.map { 2 * 4 + ($0.skipped.ranges.count + $0.lettered.ranges.count) * 2 * 8 } ?? 0
+    return Self.headerBytes + unfinished.rangeCount * Self.rangeBytes
+      + unfinished.lockBytes + keptBytes
   }
 
   fileprivate func encode(into buffer: inout ByteBuffer) {
+    let flags: UInt8 = (isCopied ? Self.copiedFlag : 0) | (kept == nil ? 0 : Self.keptFlag)
     buffer.writeMultipleIntegers(
-      next.rawValue, totals.accepted, totals.deadLetters, totals.dropped, totals.expired, UInt8(isCopied ? 1 : 0),
+      next.rawValue, totals.accepted, totals.deadLetters, totals.dropped, totals.expired, flags,
       UInt32(unfinished.rangeCount), endianness: .little)
     for range in unfinished {
       buffer.writeRange(range.offsets)
       buffer.writeState(range.state)
       buffer.writeInteger(range.state.backoffStart.microseconds, endianness: .little)
     }
+    if let kept { buffer.writeKept(kept) }
   }
 
   fileprivate init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
     self.init(start: try buffer.readQueueOffset())
     (totals.accepted, totals.deadLetters) = (try buffer.readNumber(), try buffer.readNumber())
     (totals.dropped, totals.expired) = (try buffer.readNumber(), try buffer.readNumber())
-    isCopied = try buffer.readBool()
+    let flags: UInt8 = try buffer.readNumber()
+    guard flags <= Self.copiedFlag | Self.keptFlag else { throw .invalid("the flags of a queue are \(flags)") }
+    isCopied = flags & Self.copiedFlag != 0
     var end = Offset(0)
     for index in try buffer.readCount() {
       var range = UnfinishedRange(try buffer.readRange(), try buffer.readState())
@@ -89,6 +103,7 @@ extension QueueProgress {
       guard unfinished.rangeCount > index else { throw .invalid("two ranges of a queue are not joined") }
       end = range.offsets.upperBound
     }
+    if flags & Self.keptFlag != 0 { kept = try buffer.readKept() }
   }
 }
 
@@ -97,11 +112,11 @@ extension QueueChanges: TableChange {
 
   private enum Code: UInt8 {
     case declare = 1
-    case configure, delete, forget, start, advance
+    case configure, delete, forget, start, advance, track, mark
   }
 
   /// The most bytes that a step takes, and that an `advance` takes beside its steps.
-  package static let (stepBytes, advanceBytes) = (2 * 8 + 1 + 7 + 8, 2 + QueueTable.maximumNameBytes + 1 + 4 + 4)
+  package static let (stepBytes, advanceBytes) = (2 * 8 + 1 + 7 + 2 * 8, 2 + QueueTable.maximumNameBytes + 1 + 4 + 4)
 
   package func encoded() -> ByteBuffer {
     var buffer = ByteBuffer()
@@ -126,6 +141,12 @@ extension QueueChanges: TableChange {
       case .advance(let partition, let steps):
         buffer.writeMultipleIntegers(Code.advance.rawValue, partition.rawValue, endianness: .little)
         buffer.writeList(steps) { $0.writeStep($1) }
+      case .track(let tracked):
+        buffer.writeInteger(Code.track.rawValue)
+        buffer.writeByPartition(tracked) { $0.writeKept($1) }
+      case .mark(let partition, let mark, let offsets):
+        buffer.writeMultipleIntegers(Code.mark.rawValue, partition.rawValue, mark.rawValue, endianness: .little)
+        buffer.writeOffsets(offsets)
       }
     }
     return buffer
@@ -159,6 +180,13 @@ extension QueueChanges: TableChange {
       var steps: [QueueStep] = []
       for _ in try buffer.readCount() { steps.append(try buffer.readStep()) }
       return .advance(partition, steps)
+    case .track:
+      return .track(try buffer.readByPartition { (buffer) throws(TopicFormatError) in try buffer.readKept() })
+    case .mark:
+      let partition = PartitionNumber(try buffer.readNumber())
+      let code: UInt8 = try buffer.readNumber()
+      guard let mark = QueueMark(rawValue: code) else { throw .invalid("records of a queue have mark \(code)") }
+      return .mark(partition, mark, try buffer.readOffsets())
     }
   }
 }
@@ -166,6 +194,7 @@ extension QueueChanges: TableChange {
 extension ByteBuffer {
   /// These stand in the place of a retirement, and of an ending.
   private static let lockedCode: UInt8 = 3
+  private static let lockedKeyCode: UInt8 = 4
   private static let renewedCode: UInt8 = 6
 
   fileprivate mutating func readBool() throws(TopicFormatError) -> Bool {
@@ -190,18 +219,49 @@ extension ByteBuffer {
     return start..<end
   }
 
+  fileprivate mutating func writeOffsets(_ offsets: OffsetSet) { writeList(offsets.ranges) { $0.writeRange($1) } }
+
+  fileprivate mutating func readOffsets() throws(TopicFormatError) -> OffsetSet {
+    var offsets = OffsetSet()
+    for _ in try readCount() {
+      let range = try readRange()
+      guard offsets.ranges.last.map({ $0.upperBound < range.lowerBound }) ?? true else {
+        throw .invalid("the ranges of a queue touch or are not in order")
+      }
+      offsets.insert(range)
+    }
+    return offsets
+  }
+
+  fileprivate mutating func writeKept(_ kept: KeptOffsets) {
+    writeOffsets(kept.skipped)
+    writeOffsets(kept.lettered)
+  }
+
+  fileprivate mutating func readKept() throws(TopicFormatError) -> KeptOffsets {
+    var kept = KeptOffsets()
+    kept.skipped = try readOffsets()
+    kept.lettered = try readOffsets()
+    return kept
+  }
+
   fileprivate mutating func writeState(_ state: UnfinishedRange.State) {
-    let code = state.holder == nil ? state.retirement?.rawValue ?? 0 : Self.lockedCode
+    let lockCode = state.keyHash == 0 ? Self.lockedCode : Self.lockedKeyCode
+    let code = state.holder == nil ? state.retirement?.rawValue ?? 0 : lockCode
     writeMultipleIntegers(state.deliveries, state.backoffMilliseconds, code, endianness: .little)
     if let holder = state.holder { writeInteger(holder.rawValue, endianness: .little) }
+    if code == Self.lockedKeyCode { writeInteger(state.keyHash, endianness: .little) }
   }
 
   fileprivate mutating func readState() throws(TopicFormatError) -> UnfinishedRange.State {
     var state = UnfinishedRange.State(deliveries: try readNumber(), backoffMilliseconds: try readNumber())
     let code: UInt8 = try readNumber()
-    if code == Self.lockedCode {
+    if code == Self.lockedCode || code == Self.lockedKeyCode {
       guard state.deliveries > 0 else { throw .invalid("a locked record was never delivered") }
       state.holder = WorkerID(rawValue: try readNumber())
+      guard code == Self.lockedKeyCode else { return state }
+      state.keyHash = try readNumber()
+      guard state.keyHash != 0 else { throw .invalid("the key of a locked record has hash 0") }
       return state
     }
     state.retirement = UnfinishedRange.Retirement(rawValue: code)

@@ -6,6 +6,9 @@ package struct QueueTable: Hashable, Sendable {
   package static let maximumNameBytes = 255
   /// Retention reads this one of the clients' settings, to know which topics have dead letters.
   static let deadLetterTopicSetting = "errors.deadletterqueue.topic.name"
+  /// The gaps in all ``KeptOffsets`` together, which then take 2 MiB. They are charged to no team, because dead letters
+  /// must not stop a queue.
+  package static let maximumKeptGaps = 1 << 17
 
   package struct Group: Hashable, Sendable {
     /// False for a name that only has settings, such as that of a consumer group.
@@ -20,6 +23,7 @@ package struct QueueTable: Hashable, Sendable {
   package internal(set) var groups = PagedDictionary<ExactText, Group>()
   /// The encoded size of the groups.
   package internal(set) var byteCount = 0
+  package internal(set) var keptGapCount = 0
 
   package init() {}
 
@@ -53,24 +57,64 @@ package struct QueueTable: Hashable, Sendable {
     case .forget(let partitions): forget(partitions, of: &group)
     case .start(let starts, let isCopied):
       for (number, start) in starts where group.isQueue && topics.contains(number) {
-        var progress = QueueProgress(start: start)
-        (progress.totals, progress.isCopied) = (group.partitions[number]?.totals ?? progress.totals, isCopied)
-        byteCount += progress.byteCount - (group.partitions.updateValue(progress, forKey: number)?.byteCount ?? 0)
+        if group.partitions[number] == nil { put(QueueProgress(start: start), at: number, in: &group) }
+        update(number, of: &group) { $0.restart(at: start, isCopied: isCopied) }
       }
     case .advance(let number, let steps):
-      guard var progress = group.partitions.removeValue(forKey: number) else { break }
-      byteCount -= progress.byteCount
-      for step in steps { progress.apply(step, at: time) }
-      byteCount += progress.byteCount
-      group.partitions[number] = progress
+      update(number, of: &group) { progress in
+        for step in steps { progress.apply(step, at: time) }
+        progress.kept?.remove(before: topics.partition(number)?.startOffset ?? Offset(0))
+      }
+    case .track(let tracked):
+      for (number, kept) in tracked { update(number, of: &group) { $0.kept = $0.kept ?? kept } }
+    case .mark(let number, let mark, let offsets): update(number, of: &group) { $0.mark(offsets, as: mark) }
     }
     guard group.isQueue || !group.settings.isEmpty else { return }
     byteCount += group.headerBytes(name)
     groups[name] = group
+    if keptGapCount > Self.maximumKeptGaps { fillKeptGaps() }
+  }
+
+  /// Frees a quarter of the gaps. The largest sets give them up, so one queue's failures leave other queues exact.
+  private mutating func fillKeptGaps() {
+    let counts = groups.flatMap { $0.value.partitions.values.compactMap(\.kept) }
+      .flatMap { [$0.skipped.gapCount, $0.lettered.gapCount] }.filter { $0 > 0 }
+    var share = counts.max() ?? 0
+    while counts.reduce(0, { $0 + min($1, share) }) > Self.maximumKeptGaps / 4 * 3 { share = share * 7 / 8 }
+    for (name, var group) in groups {
+      let large = group.partitions.filter { $0.value.kept?.gapCount ?? 0 > share }.keys
+      for number in large {
+        update(number, of: &group) { progress in
+          progress.kept?.skipped.fillGaps(leaving: share)
+          progress.kept?.lettered.fillGaps(leaving: share)
+        }
+      }
+      if !large.isEmpty { groups[name] = group }
+    }
+  }
+
+  private mutating func update(_ number: PartitionNumber, of group: inout Group, _ body: (inout QueueProgress) -> Void)
+  {
+    guard var progress = take(number, from: &group) else { return }
+    body(&progress)
+    put(progress, at: number, in: &group)
+  }
+
+  private mutating func take(_ number: PartitionNumber, from group: inout Group) -> QueueProgress? {
+    let progress = group.partitions.removeValue(forKey: number)
+    byteCount -= progress?.byteCount ?? 0
+    keptGapCount -= progress?.kept?.gapCount ?? 0
+    return progress
+  }
+
+  private mutating func put(_ progress: QueueProgress, at number: PartitionNumber, in group: inout Group) {
+    byteCount += progress.byteCount
+    keptGapCount += progress.kept?.gapCount ?? 0
+    group.partitions[number] = progress
   }
 
   private mutating func forget(_ partitions: [PartitionNumber], of group: inout Group) {
-    for number in partitions { byteCount -= group.partitions.removeValue(forKey: number)?.byteCount ?? 0 }
+    for number in partitions { _ = take(number, from: &group) }
   }
 
   package mutating func removeDeleted(from topics: TopicTable) {
@@ -96,6 +140,9 @@ package struct QueueChange: Hashable, Sendable {
     /// Begins anew at these offsets. The totals stay.
     case start([PartitionNumber: Offset], isCopied: Bool)
     case advance(PartitionNumber, [QueueStep])
+    /// Gives partitions their first ``KeptOffsets``, which all later changes maintain. It needs cluster version 6.
+    case track([PartitionNumber: KeptOffsets])
+    case mark(PartitionNumber, QueueMark, OffsetSet)
   }
 
   package var group: String

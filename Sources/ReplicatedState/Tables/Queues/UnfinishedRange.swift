@@ -8,15 +8,18 @@ package struct UnfinishedRange: Hashable, Sendable {
     case deliveryLimit = 2
   }
 
+  /// The order of the fields leaves no padding.
   package struct State: Hashable, Sendable {
     /// The append time of the entry that began the backoff; 0 without a backoff.
     package var backoffStart = Timestamp(microseconds: 0)
-    /// The length is kept beside the start, so that a leader whose clock was ahead cannot postpone a record for longer.
-    package var backoffMilliseconds: UInt32
-    package var deliveries: UInt16
-    package var retirement: Retirement?
+    /// With key order, the hash of a locked record's key from cluster version 6 on. Otherwise it is 0.
+    package var keyHash: UInt64 = 0
     /// The worker that has locked the records. The backoff is then the time of its lock.
     package var holder: WorkerID?
+    package var retirement: Retirement?
+    package var deliveries: UInt16
+    /// The length is kept beside the start, so that a leader whose clock was ahead cannot postpone a record for longer.
+    package var backoffMilliseconds: UInt32
 
     package init(deliveries: UInt16 = 0, backoffMilliseconds: UInt32 = 0, retirement: Retirement? = nil) {
       (self.deliveries, self.backoffMilliseconds, self.retirement) = (deliveries, backoffMilliseconds, retirement)

@@ -11,8 +11,8 @@ package struct UnfinishedRanges: Sequence, Hashable, Sendable {
   private var pages: [[UnfinishedRange]] = []
   package private(set) var rangeCount = 0
   package private(set) var recordCount = 0
-  /// The number of ranges with a holder.
-  private(set) var lockCount = 0
+  /// The bytes that the holders and the hashes of keys take in a checkpoint.
+  private(set) var lockBytes = 0
 
   package init() {}
 
@@ -71,7 +71,7 @@ package struct UnfinishedRanges: Sequence, Hashable, Sendable {
       pages[page - 1] += rest
     }
     rangeCount -= 1
-    if range.state.holder != nil { lockCount -= 1 }
+    lockBytes -= range.state.lockBytes
     recordCount -= range.offsets.length
     return range
   }
@@ -79,7 +79,7 @@ package struct UnfinishedRanges: Sequence, Hashable, Sendable {
   private mutating func insertRow(_ range: UnfinishedRange) {
     guard !range.offsets.isEmpty else { return }
     rangeCount += 1
-    if range.state.holder != nil { lockCount += 1 }
+    lockBytes += range.state.lockBytes
     recordCount += range.offsets.length
     guard let lastCount = pages.last?.count else { return pages.append([range]) }
     let (page, row) = position(endingAfter: range.offsets.lowerBound) ?? (pages.count - 1, lastCount)
