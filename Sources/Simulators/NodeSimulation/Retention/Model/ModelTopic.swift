@@ -46,6 +46,8 @@ struct ModelRecord {
   var goneAt: Timeline.Point?
   /// They outlast a change of settings until the cluster has settled, because a merge may be under way.
   var grounds: Grounds?
+  /// Since then it has been a finished job that nothing needs, in a cluster version that can remove it anywhere.
+  var removableSince: Timeline.Point?
   /// A redrive may have sent this letter back.
   var wasSentBack = false
   /// Its producer's clock was wrong.

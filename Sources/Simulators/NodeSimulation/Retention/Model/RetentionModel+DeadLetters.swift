@@ -85,6 +85,14 @@ extension RetentionModel {
     }
   }
 
+  /// The server notices that a letter is gone when its partition's start moves, which compaction need not do.
+  func mayHaveLetter(_ place: RecordPlace) -> Bool {
+    contents.topics.contains { topic in
+      topic.state != .purged
+        && topic.partitions.joined().contains { $0.job == place && ($0.isPresent || topic.wasCompacted) }
+    }
+  }
+
   /// Whether a topic has had dead letters, and a dead-letter topic is deleted but may come back. Its letters cannot be read
   /// meanwhile, so the server cannot tell which jobs they need.
   func mayAwaitDeletedLetters(_ topic: Int) -> Bool {

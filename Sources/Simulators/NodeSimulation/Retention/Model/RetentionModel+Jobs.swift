@@ -8,6 +8,8 @@ extension RetentionModel {
 
   /// From this cluster version on, a lock survives a change of leader.
   private static let versionOfLastingLocks = 5
+  /// From this cluster version on, a finished job goes whatever lies before it.
+  static let versionOfGaps = 6
   /// The model hears of a lock within this time.
   private static let lockTolerance = Duration.seconds(3)
   private static let lockExtension = Duration.seconds(10)
@@ -23,6 +25,7 @@ extension RetentionModel {
       let state: ModelJob.State = queue.startsAtEarliest ? .open : queue.startsAtAge ? .uncertain : .skipped
       for place in places(in: topic) { queue.jobs[place] = ModelJob(state: state) }
     }
+    if contents.version < Self.versionOfGaps { queue.hasHadNotes = true }
     let mayDelete = mayTrim && !contents.topics[topic].rules.takesDeadLetters
     queue.topics[topic] = queue.topics[topic] == true || mayDelete
     contents.queues[name] = queue
@@ -193,16 +196,16 @@ extension RetentionModel {
     contents.groups.values.filter { $0.offsets[place.topic].map { place.partition > 0 || $0 <= place.offset } == true }
   }
 
+  /// Whether nothing keeps this record for its own sake.
   func isSurelyFinished(_ place: RecordPlace) -> Bool {
     let queues = contents.queues.values.filter { $0.topics[place.topic] != nil }
     return !queues.isEmpty && !mayHoldLetters(place.topic) && groups(yetToRead: place).isEmpty
-      && !mayAwaitDeletedLetters(place.topic)
       && queues.allSatisfy { queue in
-        queue.topics[place.topic] == true && !queue.hasSkipped
-          && queue.jobs.allSatisfy { other, job in
-            other.topic != place.topic || other.partition != place.partition || other > place || job.state == .accepted
-          }
+        let state = queue.jobs[place]?.state
+        return queue.topics[place.topic] == true && !(queue.hasSkipped && queue.hasHadNotes)
+          && (state == .accepted || state == .dead)
       }
+      && !mayHaveLetter(place) && !mayAwaitDeletedLetters(place.topic)
   }
 
   /// Returns a job that a worker who asks now must get.

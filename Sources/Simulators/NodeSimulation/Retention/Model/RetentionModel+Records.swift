@@ -48,6 +48,10 @@ extension RetentionModel {
         if let grounds = Grounds.find({ rule(removing: place, granting: $0) }) { self[place].grounds = grounds }
       }
     }
+    guard contents.version >= Self.versionOfGaps else { return }
+    for place in all.filter({ contents.topics[$0].rules.followsQueues }).flatMap(places) {
+      self[place].removableSince = isSurelyFinished(place) ? self[place].removableSince ?? time.now : nil
+    }
   }
 
   /// The cluster has carried out what it had decided, so earlier settings no longer excuse a deletion.
@@ -121,6 +125,13 @@ extension RetentionModel {
       hasOutlived(topic.rules.minimumLag + topic.rules.maximumLag, newer)
     {
       return "compaction"
+    }
+    // In a compacted topic, an older value of the key would come back.
+    if !topic.rules.compacts, topic.rules.followsQueues, let since = record.removableSince,
+      isOverdue(rules.erasureMargin, since: since),
+      hasOutlived((topic.rules.age ?? .zero) + rules.erasureMargin / 2, record)
+    {
+      return "finished jobs, whatever lies before them"
     }
     // The other rules remove records only from the front.
     guard topic.rules.deletes, topic.partitions[place.partition].firstIndex(where: \.isPresent) == place.offset else {
