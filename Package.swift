@@ -329,7 +329,7 @@ let allTargets: [Target] =
     .target(
       name: "ReplicaInterface",
       dependencies: [
-        "CommitLog", "ConfigFiles", "LogFormat", "Raft", "ReplicatedState", "Telemetry", nioCore,
+        "Basics", "CommitLog", "ConfigFiles", "LogFormat", "Raft", "ReplicatedState", "Telemetry", nioCore,
       ],
       swiftSettings: swiftSettings),
     // The replica, and its work on files; no sockets, protobuf or settings.

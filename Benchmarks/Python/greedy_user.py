@@ -63,8 +63,6 @@ BULKY, BULKY_PARTITIONS = "greedy.bulky", 15
 WIDE, WIDE_PARTITIONS = "greedy.wide", 1000
 STEADY = "polite.steady"
 ACCEPTED = "accepted"
-# docs/operating/sizing.md asks for these limits with less than 1 GiB.
-SMALL_TABLES = ("--producer-pairs=65536", "--group-bytes=4MiB", "--transaction-bytes=4MiB")
 # The nodes whose limit the kernel does not enforce.
 UNCONFINED: list[Node] = []
 
@@ -135,8 +133,6 @@ def start_cluster(stack: contextlib.ExitStack) -> Node:
     eventually("all nodes vote", lambda: subprocess.run(status, capture_output=True).stdout.count(b'"voter"') == len(logins.NODES))
     eventually("each node lists all brokers", lambda: all(count_brokers(node) == len(logins.NODES) for node in logins.NODES))
     leader: Node = eventually("a node leads", lambda: next((node for node in logins.NODES if node.metric("proglog_raft_is_leader")), None))
-    if MEMORY_BYTES < 1 << 30:
-        logins.logctl("cluster", "limits", *SMALL_TABLES, *logins.ADMIN)
     with clients.connect(leader, "kafka", "admin") as admin:
         for user in GREEDY, POLITE:
             # Kafka's numbers for topics, groups and transactional IDs, and for a prefix, all operations and allowing.

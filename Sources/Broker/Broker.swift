@@ -51,7 +51,7 @@ package final class Broker: Sendable {
     conditionalAppender = ConditionalAppender(
       catalog: catalog, topicAdmin: topicAdmin, groups: groups, appender: appender)
     queues = Queues(groups: groups, appender: conditionalAppender, topicAdmin: topicAdmin, logger: logger)
-    tableLimits = TableLimits(catalog: catalog)
+    tableLimits = TableLimits(queues: queues)
     mirrors = MirrorAdmin(catalog: catalog, groups: groups, queues: queues)
   }
 }

@@ -189,7 +189,8 @@ package struct HTTPAnswers: Sendable {
     switch error {
     case .recordTooLarge, .batchTooLarge: .contentTooLarge
     case .invalidBatch: .badRequest
-    case .overloaded, .shuttingDown, .leadershipLost, .notReady, .tooManyProducers, .groupsFull, .transaction:
+    case .overloaded, .shuttingDown, .leadershipLost, .notReady, .tooManyProducers, .memoryFull, .groupsFull,
+      .transaction:
       .serviceUnavailable
     case .noTopics: .notImplemented
     case .partitionDeleted: .notFound

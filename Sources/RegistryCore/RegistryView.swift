@@ -33,6 +33,8 @@ package struct RegistryView: Sendable {
   let allows: @Sendable (Access, String) -> Bool
   /// The team that pays for the request's changes. It is empty without logins and limits.
   package var team = ""
+  /// It is less if the voters have little memory.
+  package var capacityBytes = SchemaTable.capacityBytes
   /// Takes a topic, and gives the reason why its schemas must not be purged now.
   package var purgeObstacle: @Sendable (_ topic: String) -> String? = { _ in nil }
   /// Takes a topic, and tells whether the caller may read copies of its records in another one.
@@ -97,11 +99,12 @@ package struct RegistryView: Sendable {
   package func plan(_ intent: Intent) throws -> Plan? {
     guard let plan = try intent.plan(self), let changed = table.applying(plan.changes) else { return nil }
     let wanted = changed.bytesByTeam[team] ?? 0
-    let share = changed.shareBytes(of: team)
+    let share = changed.shareBytes(of: team, within: capacityBytes)
     guard changed.byteCount <= table.byteCount || wanted <= share else {
       throw RegistryRefusal(
         .notPermitted,
         "The schemas of this team would take \(wanted) bytes, but the limit is \(share): delete unused versions permanently"
+          + (capacityBytes < SchemaTable.capacityBytes ? ", or give the voters more memory" : "")
       )
     }
     return plan
@@ -193,8 +196,8 @@ package struct RegistryView: Sendable {
 
 extension SchemaTable {
   /// Returns how many bytes the team's schemas may take.
-  package func shareBytes(of team: String) -> Int {
-    let free = Self.capacityBytes - (byteCount - bytesByTeam[team, default: 0])
+  package func shareBytes(of team: String, within capacity: Int = capacityBytes) -> Int {
+    let free = max(0, capacity - (byteCount - bytesByTeam[team, default: 0]))
     return team.isEmpty ? free : TeamShare.limit(of: free)
   }
 }

@@ -11,13 +11,18 @@ package struct MemoryShare: Hashable, Sendable {
 
   package static let full = MemoryShare(limitBytes: nil)
 
+  /// It is nil if the process has no limit.
+  package let limitBytes: Int?
   private let fraction: Double
 
-  /// - Parameter limitBytes: nil if the process has no limit.
   package init(limitBytes: Int?) {
+    self.limitBytes = limitBytes
     let free = Double((limitBytes ?? Self.ampleBytes) - Self.fixedBytes)
     fraction = min(max(free / Double(Self.ampleBytes - Self.fixedBytes), Self.leastFraction), 1)
   }
+
+  /// Whether the budgets have their usual sizes.
+  package var isAmple: Bool { fraction == 1 }
 
   package func of(_ usual: Int) -> Int { Int(Double(usual) * fraction) }
 }

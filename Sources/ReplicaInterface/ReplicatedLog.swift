@@ -42,6 +42,12 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   /// Also before this node knows what is committed, when it is that of its whole log. For what clients are told to expect.
   var lastKnownVersion: ClusterVersion { get }
   var limits: StateLimits { get }
+  /// How far a leader lets the tables grow. It includes all that was proposed, and is nil while that is not known.
+  var stateBudget: StateBudget? { get }
+  /// On a leader, each team's use of the table of producers.
+  var producerShares: [TableUse] { get }
+  /// Tells the ``stateBudget`` what the queues' coordinator has charged.
+  func noteQueueBytes(_ bytes: Int)
 
   /// On a leader, the topics with all changes that are in flight; elsewhere ``topics``. A change that is computed from a topic's
   /// settings must start from these, or it undoes the change before it.

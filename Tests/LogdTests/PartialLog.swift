@@ -51,6 +51,9 @@ extension PartialLog {
   var proposedTransactions: TransactionTable? { nil }
   var lastKnownVersion: ClusterVersion { clusterVersion }
   var limits: StateLimits { .version2 }
+  var stateBudget: StateBudget? { nil }
+  var producerShares: [TableUse] { [] }
+  func noteQueueBytes(_ bytes: Int) {}
 
   func committed<Table: ReplicatedTable>(_ table: Table.Type) -> Table? { nil }
   func proposed<Table: ReplicatedTable>(_ table: Table.Type) -> Table? { nil }

@@ -29,7 +29,7 @@ package enum RefusalCause: String, CaseIterable, Sendable {
     switch error {
     case .recordTooLarge, .batchTooLarge, .invalidBatch, .mirrored: self = .invalid
     case .producerFenced, .sequenceTooOld, .sequenceGap, .transaction: self = .producer
-    case .overloaded, .refused, .tooManyProducers, .groupsFull: self = .capacity
+    case .overloaded, .refused, .tooManyProducers, .memoryFull, .groupsFull: self = .capacity
     case .notLeader, .transferring, .leadershipLost, .notReady, .shuttingDown, .noTopics, .partitionDeleted: return nil
     }
   }

@@ -59,7 +59,7 @@ final class GroupCoordinator {
 
   let log: any ReplicatedLog
   private let control: any ClusterControl
-  private let quota: GroupQuota
+  let quota: GroupQuota
   private let logger: Logger
   /// In which this node leads, and knows all that the leaders before it had committed.
   private var term: Term?
@@ -231,7 +231,7 @@ final class GroupCoordinator {
       try quota.admit(request, as: id, to: groups[name] ?? ConsumerGroup(), by: client)
     } catch {
       // Memory is freed as members leave, so the client tries again by itself.
-      if case .share(.memory, _, _) = error { return PendingAnswer.join(answer).refuse(.coordinatorNotAvailable) }
+      if case .share(.memory, _, _, _) = error { return PendingAnswer.join(answer).refuse(.coordinatorNotAvailable) }
       // The others are not to wait for it.
       if !request.member.isEmpty, groups[name] != nil {
         use(name) { $0.leave(request.member, instance: request.instance, now: self.now).1 }

@@ -42,16 +42,21 @@ final class GroupQuota {
     reports.clear(now: log.environment.now)
   }
 
+  var uses: [TableUse] {
+    readLimit()
+    return usage.uses(of: .log) + usage.uses(of: .memory)
+  }
+
   func membersChanged() { countedBytes = nil }
 
   /// Costs little while nothing changes.
   func count(_ groups: [String: ConsumerGroup], now: NIODeadline) {
     defer { reports.show(usage, now: now) }
+    readLimit()
     let limits = limiter?.file.contents ?? usage.limits
     guard let table = log.proposedGroups, let transactions = log.proposedTransactions,
-      table.byteCount != countedBytes || limits != usage.limits || table.limit != usage.tableBytes
+      table.byteCount != countedBytes || limits != usage.limits
     else { return }
-    usage.tableBytes = table.limit
     let stored = table.bytesByGroup(after: transactions)
     var held: [String: Int] = [:]
     for (name, group) in groups where !group.isEmpty { held[name] = name.utf8.count + group.byteCount }
@@ -103,6 +108,8 @@ final class GroupQuota {
     add(held, in: .memory, name, client)
   }
 
+  private func readLimit() { usage.setLimit(of: .groups, by: log) }
+
   private func add(_ bytes: Int, in store: GroupUsage.Store, _ name: String, _ client: GroupClient?) {
     usage.add(bytes, in: store, for: usage.team(of: name, user: client?.user))
     countedBytes = nil
@@ -118,6 +125,7 @@ final class GroupQuota {
   )
     throws(GroupRefusal)
   {
+    readLimit()
     let (team, isNew) = (usage.team(of: name, user: client?.user), log.proposedGroups?.groups[name] == nil)
     if let refusal = usage.refusal(of: bytes, in: store, for: team, isNewGroup: isNew) {
       throw reported(refusal, name, client)

@@ -49,7 +49,7 @@ final class GroupReports {
     if let client, !client.id.isEmpty { metadata["client_id"] = "\(client.id.prefix(100))" }
     if let client, !client.host.isEmpty { metadata["peer"] = "\(client.host.trimmingPrefix("/"))" }
     switch refusal {
-    case .share(.queues, _, _), .share(.workers, _, _): logger.warning("queues are refused", metadata: metadata)
+    case .share(.queues, _, _, _), .share(.workers, _, _, _): logger.warning("queues are refused", metadata: metadata)
     default: logger.warning("consumer groups are refused", metadata: metadata)
     }
   }

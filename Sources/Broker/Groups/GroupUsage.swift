@@ -29,6 +29,16 @@ struct GroupUsage {
     case queues
     /// The members of share groups, in the leader's memory.
     case workers
+
+    /// Its name in `logctl cluster limits`.
+    var table: String {
+      switch self {
+      case .log: BoundedTable.groups.rawValue
+      case .memory: "consumers"
+      case .queues: BoundedTable.queues.rawValue
+      case .workers: "workers"
+      }
+    }
   }
 
   /// Members have this much even beside the smallest table.
@@ -40,10 +50,29 @@ struct GroupUsage {
   var limits = UsageLimits()
   /// The table's limit.
   var tableBytes = StateLimits.version2.groupBytes
+  /// The lower limit that follows from the voters' memory.
+  private var memoryLimit: Int?
   /// Users, by the names of their groups.
   var owners: [String: String] = [:]
   private(set) var used: [Store: [Team: Int]] = [:]
   private var totals: [Store: Int] = [:]
+
+  mutating func setLimit(of table: BoundedTable, by log: any ReplicatedLog) {
+    let use = log.stateBudget?.use(of: table)
+    tableBytes = use?.limit ?? log.limits.groupBytes
+    memoryLimit = use?.memoryLimit
+  }
+
+  func total(in store: Store) -> Int { totals[store, default: 0] }
+
+  /// Returns the teams' shares that are smaller than the store, after the store itself unless that is a ``BoundedTable``.
+  func uses(of store: Store) -> [TableUse] {
+    let whole = TableUse(store.table, used: total(in: store), limit: capacity(of: store))
+    let shares = used[store, default: [:]].map { team, bytes in
+      TableUse(store.table, team: "\(team)", used: bytes, limit: share(of: team, in: store))
+    }
+    return (BoundedTable(rawValue: store.table) == nil ? [whole] : []) + shares.filter { $0.limit != whole.limit }
+  }
 
   /// - Parameter user: stands in for the owner of a group that has none.
   func team(of group: String, user: String? = nil) -> Team {
@@ -57,7 +86,7 @@ struct GroupUsage {
   /// In bytes. The log has one of a member's protocols, and clients usually offer two.
   func capacity(of store: Store) -> Int {
     switch store {
-    case .log, .queues: tableBytes
+    case .log, .queues: memoryLimit ?? tableBytes
     case .memory, .workers: max(memory.of(max(Self.leastMemoryBytes, 2 * tableBytes)), Self.leastSharedMemoryBytes)
     }
   }
@@ -77,7 +106,9 @@ struct GroupUsage {
   func refusal(of bytes: Int, in store: Store, for team: Team, isNewGroup: Bool) -> GroupRefusal? {
     let (wanted, whole) = ((used[store]?[team] ?? 0) + bytes, share(of: team, in: store))
     let limit = isNewGroup ? whole - whole / 16 : whole
-    return bytes <= 0 || wanted <= limit ? nil : .share(store, wanted: wanted, limit: limit)
+    guard bytes > 0, wanted > limit else { return nil }
+    let lacksMemory = memoryLimit != nil && (store == .log || store == .queues)
+    return .share(store, wanted: wanted, limit: limit, lacksMemory: lacksMemory)
   }
 
   /// Space that is freed shows only at the next ``count(_:limits:)``.
@@ -104,29 +135,33 @@ struct GroupUsage {
 
 /// Why a group may not grow.
 enum GroupRefusal: Error, Equatable, CustomStringConvertible {
-  case share(GroupUsage.Store, wanted: Int, limit: Int)
+  case share(GroupUsage.Store, wanted: Int, limit: Int, lacksMemory: Bool = false)
   /// A group's members, or the offsets of one commit, are one entry of the log.
   case tooLarge(wanted: Int, limit: Int)
+
+  private static let memoryRemedy = "give the voters more memory"
 
   /// In metrics.
   var label: String {
     switch self {
-    case .share(let store, _, _): "\(store.rawValue)_share"
+    case .share(let store, _, _, _): "\(store.rawValue)_share"
     case .tooLarge: "group_too_large"
     }
   }
 
   var description: String {
     switch self {
-    case .share(.log, let wanted, let limit):
+    case .share(.log, let wanted, let limit, let lacksMemory):
       "the consumer groups of this team would have \(wanted) bytes in the log, but the limit is \(limit): delete unused groups "
-        + "with 'logctl groups delete', reuse group IDs, or commit less metadata"
-    case .share(.memory, let wanted, let limit), .share(.workers, let wanted, let limit):
+        + "with 'logctl groups delete', reuse group IDs, or "
+        + (lacksMemory ? Self.memoryRemedy : "commit less metadata")
+    case .share(.memory, let wanted, let limit, _), .share(.workers, let wanted, let limit, _):
       "the consumers of this team would take \(wanted) bytes of the leader's memory, but the limit is \(limit): run fewer "
         + "consumers, or subscribe each to fewer topics"
-    case .share(.queues, let wanted, let limit):
+    case .share(.queues, let wanted, let limit, let lacksMemory):
       "the queues of this team would take \(wanted) bytes, but the limit is \(limit): finish the records that wait for a "
-        + "retry, delete unused queues, or raise 'logctl cluster limits --group-bytes'"
+        + "retry, delete unused queues, or "
+        + (lacksMemory ? Self.memoryRemedy : "raise 'logctl cluster limits --group-bytes'")
     case .tooLarge(let wanted, let limit):
       "one change of this group would have \(wanted) bytes, but the limit is \(limit): give it fewer members, topics or "
         + "metadata, or raise max-batch-bytes"

@@ -26,12 +26,17 @@ final class QueueQuota {
 
   /// Reads the limits again, and updates the metrics.
   func refresh() {
-    usage.tableBytes = log.limits.groupBytes
+    usage.setLimit(of: .queues, by: log)
     usage.limits = limiter?.file.contents ?? usage.limits
     reports.show(usage, now: log.environment.now)
   }
 
-  func clear() { reports.clear(now: log.environment.now) }
+  var uses: [TableUse] { usage.uses(of: .queues) + usage.uses(of: .workers) }
+
+  func clear() {
+    reports.clear(now: log.environment.now)
+    log.noteQueueBytes(0)
+  }
 
   /// - Parameter stored: nil: the group is gone.
   func count(_ queue: ActiveQueue, _ stored: QueueTable.Group?) {
@@ -54,6 +59,7 @@ final class QueueQuota {
     guard bytes != 0 else { return }
     queue.chargedBytes += bytes
     usage.adjust(by: bytes, in: .queues, for: queue.team)
+    log.noteQueueBytes(usage.total(in: .queues))
   }
 
   func countMembers(of queue: ActiveQueue) {
@@ -68,7 +74,7 @@ final class QueueQuota {
   }
 
   func freeRecords(for queue: ActiveQueue) -> Int {
-    usage.tableBytes = log.limits.groupBytes
+    usage.setLimit(of: .queues, by: log)
     return (usage.share(of: queue.team, in: .queues) - (usage.used[.queues]?[queue.team] ?? 0)) / Self.recordBytes
   }
 
@@ -85,7 +91,7 @@ final class QueueQuota {
   func admit(
     bytes: Int, for name: String, _ queue: ActiveQueue?, of user: String?, by caller: Caller
   ) throws(BrokerError) {
-    usage.tableBytes = log.limits.groupBytes
+    usage.setLimit(of: .queues, by: log)
     let team = queue?.team ?? usage.team(of: name, user: user)
     if let error = refusal(of: bytes, for: name, team, isNew: true, client: GroupClient(caller)) { throw error }
   }

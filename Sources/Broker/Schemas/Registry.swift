@@ -191,6 +191,7 @@ package final class Registry: Sendable {
       SchemaID.drawn(clearOf: $0, at: time, in: id)
     }
     view.maximumSchemaBytes = log.batchLimits.maximumBatchBytes
+    view.capacityBytes = log.stateBudget?.limit(of: .schemas) ?? view.capacityBytes
     view.topics = log.latestTopics ?? view.topics
     let topic = RegistryView.topic(of: call.request.subject)
     var usage = GroupUsage()

@@ -3,11 +3,7 @@ import ReplicatedState
 
 /// Where one set of merged files has the records of each partition.
 final class MergedCatalog: Sendable {
-  /// A row in the directory of a file.
-  struct Location {
-    var file: UInt32
-    var row: UInt32
-  }
+  typealias Location = RunLocations.Location
 
   /// How far the manifest had got that the files are of.
   struct Progress {
@@ -26,26 +22,16 @@ final class MergedCatalog: Sendable {
   /// The files whose runs are in memory, or missing.
   let unindexed: [MergedFile]
   /// The directory of each unindexed file; empty for one that is missing.
-  private let directories: [[StoredRun]]
-  /// In the order of their offsets.
-  private let locations: [PartitionNumber: [Location]]
+  private let directories: [RunDirectory]
+  private let locations: RunLocations
 
   init(
-    _ files: [MergedFile], unindexed: [MergedFile], runs: [MergedFile: [StoredRun]], stored: FileMap<RemoteFolder>,
+    _ files: [MergedFile], unindexed: [MergedFile], runs: [MergedFile: RunDirectory], stored: FileMap<RemoteFolder>,
     indexes: RunIndexes,
     end: LogIndex?, progress: Progress = Progress()
   ) {
     let directories = unindexed.map { runs[$0] ?? [] }
-    var locations: [PartitionNumber: [Location]] = [:]
-    for (file, rows) in directories.enumerated() {
-      for (row, stored) in rows.enumerated() {
-        locations[stored.run.partition, default: []].append(Location(file: UInt32(file), row: UInt32(row)))
-      }
-    }
-    func start(_ location: Location) -> Offset {
-      directories[Int(location.file)][Int(location.row)].run.offsets.lowerBound
-    }
-    self.locations = locations.mapValues { $0.sorted { start($0) < start($1) } }
+    locations = RunLocations(directories)
     (self.files, self.directories, self.end, self.progress) = (files, directories, end, progress)
     (self.stored, self.indexes, self.unindexed) = (stored, indexes, unindexed)
     missing = unindexed.filter { runs[$0] == nil }
@@ -54,13 +40,13 @@ final class MergedCatalog: Sendable {
   func isIndexed(_ file: MergedFile) -> Bool { stored[file] != nil && indexes[file] != nil }
 
   subscript(location: Location) -> LocatedRun {
-    LocatedRun(file: unindexed[Int(location.file)], stored: directories[Int(location.file)][Int(location.row)])
+    LocatedRun(file: unindexed[location.file], stored: directories[location.file][location.row])
   }
 
   /// The runs of a partition in unindexed files that end behind `offset`.
   func locations(of partition: PartitionNumber, from offset: Offset) -> ArraySlice<Location> {
-    let all = locations[partition] ?? []
-    return all[all.sortedIndex { self[$0].stored.run.offsets.upperBound <= offset }...]
+    let all = locations[partition]
+    return all[all.sortedIndex { directories[$0.file].offsets(at: $0.row).upperBound <= offset }...]
   }
 
   /// The same in indexes, in the order of their offsets.

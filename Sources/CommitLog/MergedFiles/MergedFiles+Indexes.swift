@@ -142,7 +142,7 @@ extension MergedFiles {
   func indexLocalFiles(of manifest: Manifest) throws(LogError) {
     let indexes = state.withLock { $0.indexes }
     let files = manifest.files.filter { !indexes.contains($0) && manifest.stored.contains($0) }
-    try index(files.compactMap { file in (try? localRuns(of: file)).map { FileDirectory(file, runs: $0) } })
+    try index(files.compactMap { file in (try? localRuns(of: file)).map { FileDirectory(file, runs: Array($0)) } })
   }
 
   /// Durable on return. Each new index takes in the earlier ones that are no larger, so a run is written only a few times.

@@ -40,7 +40,8 @@ extension MergedFiles {
     let indexed = indexes.all.filter { $0.members.contains { files.contains($0.file) } }.flatMap {
       (try? directories(in: $0, where: files.contains)) ?? []
     }
-    let runs = indexed.flatMap(\.runs) + files.filter { indexes[$0] == nil }.flatMap { (try? localRuns(of: $0)) ?? [] }
+    let local = files.filter { indexes[$0] == nil }.compactMap { try? localRuns(of: $0) }
+    let runs = indexed.flatMap(\.runs) + local.joined()
     return topics.named(runs.filter { $0.run.bytes > 0 }.map { ($0.run.partition, $0.run.offsets) })
   }
 

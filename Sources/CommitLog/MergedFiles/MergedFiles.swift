@@ -9,7 +9,7 @@ import Synchronization
 package final class MergedFiles: Sendable {
   struct State {
     /// The directories of the files that were found, unless they are read through an index.
-    var runs: [MergedFile: [StoredRun]] = [:]
+    var runs: [MergedFile: RunDirectory] = [:]
     /// Their sound blocks are served until they are replaced.
     var damaged: Set<MergedFile> = []
     var indexes = RunIndexes()
@@ -56,7 +56,7 @@ package final class MergedFiles: Sendable {
     progress: MergedCatalog.Progress = .init()
   ) -> MergedCatalog {
     let indexes = state.withLock { $0.indexes }
-    var runs: [MergedFile: [StoredRun]] = [:]
+    var runs: [MergedFile: RunDirectory] = [:]
     let unindexed = files.filter { !stored.contains($0) || !indexes.contains($0) }
     // A new member lacks all stored files, and one listing is quicker than a failed open for each.
     let names = unindexed.count > RunIndex.maximumFiles ? try? directory.names() : nil
@@ -65,16 +65,16 @@ package final class MergedFiles: Sendable {
       files, unindexed: unindexed, runs: runs, stored: stored, indexes: indexes, end: end, progress: progress)
   }
 
-  func runs(of file: MergedFile) throws(LogError) -> [StoredRun] {
+  func runs(of file: MergedFile) throws(LogError) -> RunDirectory {
     guard let index = state.withLock({ $0.runs[file] == nil ? $0.indexes[file] : nil }) else {
       return try localRuns(of: file)
     }
-    return try directories(in: index) { $0 == file }[0].runs
+    return RunDirectory(try directories(in: index) { $0 == file }[0].runs)
   }
 
-  func localRuns(of file: MergedFile) throws(LogError) -> [StoredRun] {
+  func localRuns(of file: MergedFile) throws(LogError) -> RunDirectory {
     if let known = state.withLock({ $0.runs[file] }) { return known }
-    let runs = try MergedFileReader(file.name, in: directory).runs(of: file)
+    let runs = RunDirectory(try MergedFileReader(file.name, in: directory).runs(of: file))
     state.withLock { $0.runs[file] = runs }
     return runs
   }
@@ -132,9 +132,11 @@ package final class MergedFiles: Sendable {
   }
 
   private func accept(_ file: MergedFile, _ runs: [StoredRun]) {
+    // Catalogs and surveys share the directory that is known.
+    let directory = state.withLock { $0.runs[file] } ?? RunDirectory(runs)
     state.withLock {
       if $0.indexes[file] != nil { $0.copies.insert(file) }
-      if !$0.catalog.isIndexed(file) { $0.runs[file] = runs }
+      if !$0.catalog.isIndexed(file) { $0.runs[file] = directory }
       $0.damaged.remove(file)
     }
   }

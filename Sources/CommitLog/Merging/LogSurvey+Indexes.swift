@@ -57,28 +57,28 @@ extension LogSurvey {
   private mutating func survey(
     _ index: RunIndex, in source: any CommitLog.File, oldest: [PartitionNumber: Offset], _ known: DeadSpans?
   ) throws(LogError) -> [File] {
-    var files = index.members.map { File(file: $0.file, runs: [], isStored: state.manifest.stored[$0.file] != nil) }
+    var files = index.members.map {
+      File(file: $0.file, directory: [], isStored: state.manifest.stored[$0.file] != nil)
+    }
     // Its spans may have runs of a file that was just replaced.
     let isStale = files.contains { !$0.isStored }
     var dead = known ?? DeadSpans(isDead: index.spans.map { _ in false }, totals: files.map { _ in RunIndex.Totals() })
-    var listed = files.map { _ in RunIndex.Totals() }
+    var listed = files.map { _ in [StoredRun]() }
     for (number, span) in index.spans.enumerated() where !dead.isDead[number] {
       if !isLive(span) {
         for entry in try index.entries(of: span, in: source) { dead.totals[entry.member].add(entry.stored.run) }
         dead.isDead[number] = true
       } else if isStale || isNext(span, oldest: oldest) {
-        for entry in try index.entries(of: span, in: source) {
-          files[entry.member].runs.append(entry.stored.run)
-          listed[entry.member].add(entry.stored.run)
-        }
+        for entry in try index.entries(of: span, in: source) { listed[entry.member].append(entry.stored) }
       } else {
         spans[span.partition, default: []].append(span)
       }
     }
     deadSpans[index.number] = dead
     for (number, member) in index.members.enumerated() {
+      files[number].directory = RunDirectory(listed[number])
       files[number].dead = dead.totals[number]
-      files[number].summarized = member.totals - dead.totals[number] - listed[number]
+      files[number].summarized = member.totals - dead.totals[number] - files[number].directory.totals
     }
     return files
   }

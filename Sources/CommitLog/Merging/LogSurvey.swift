@@ -35,17 +35,18 @@ package struct LogSurvey: Sendable {
 
   struct File: Sendable {
     var file: MergedFile
-    var runs: [Run]
+    var directory: RunDirectory
     /// Its directory can be read, but not all the rest.
     var isDamaged = false
-    /// Whether it is in object storage. Then `runs` may be only those that retention is near.
+    /// Whether it is in object storage. Then `directory` may have only the runs that retention is near.
     var isStored = false
     /// Its other runs: those that are in ``LogSurvey/spans``, and those before the starts.
     var summarized = RunIndex.Totals()
     var dead = RunIndex.Totals()
 
-    var recordBytes: UInt64 { runs.reduce(summarized.bytes + dead.bytes) { $0 + $1.bytes } }
-    var storedOffsets: UInt64 { runs.reduce(summarized.storedOffsets + dead.storedOffsets) { $0 + $1.storedOffsets } }
+    var runs: some RandomAccessCollection<Run> { directory.indices.lazy.map(directory.run(at:)) }
+    var recordBytes: UInt64 { summarized.bytes + dead.bytes + directory.totals.bytes }
+    var storedOffsets: UInt64 { summarized.storedOffsets + dead.storedOffsets + directory.totals.storedOffsets }
   }
 
   /// Committed. All else is as of its last entry.
@@ -136,7 +137,7 @@ package struct LogSurvey: Sendable {
       return indexed[file]
         ?? (try? log.merged.runs(of: file)).map {
           File(
-            file: file, runs: $0.map(\.run), isDamaged: lacking.contains(file),
+            file: file, directory: $0, isDamaged: lacking.contains(file),
             isStored: committed.manifest.stored[file] != nil)
         }
     }

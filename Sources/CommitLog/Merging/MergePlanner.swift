@@ -35,6 +35,8 @@ package struct MergePlanner {
     package var takesOnePart = false
     /// A member has lost its oldest segments up to this entry. It can get their records back only as merged files.
     package var lostBefore = LogIndex(0)
+    /// Whether segments are sorted and old runs are joined only so that the members need less memory.
+    package var savesMemory = false
 
     package init(retention: RetentionPolicy, segmentBytes: UInt64) {
       (self.retention, self.segmentBytes) = (retention, segmentBytes)
@@ -241,7 +243,7 @@ package struct MergePlanner {
   private var pause: Pause {
     let purge = topics.deletedTopics.compactMap(\.deletedAt).map(survey.ages.date).min()?.advanced(
       by: limits.undeleteWindow)
-    let latest = now.advanced(by: Self.longestPause)
+    let latest = now.advanced(by: limits.savesMemory ? JoinPolicy.longestPause : Self.longestPause)
     let end = PartitionHistories(survey).reduce(max(now, min(latest, purge ?? latest))) { end, next in
       min(end, next.history.nextDeadline(by: limits.retention, mark: mark(of: next.number), now: now) ?? end)
     }
@@ -488,7 +490,20 @@ package struct MergePlanner {
     guard manifest.pending == nil else { return nil }
     if let job = job(under: .ample, &waitsForSpace) { return job }
     if pressure != .ample, let job = job(under: pressure, &waitsForSpace) { return job }
-    return jobOfStoredFiles(&waitsForSpace)
+    return jobOfStoredFiles(&waitsForSpace) ?? jobThatJoinsRuns
+  }
+
+  /// It takes no segments, whose young runs would keep its files from being joined again.
+  private var jobThatJoinsRuns: MergeJob? {
+    guard limits.savesMemory else { return nil }
+    let candidates = survey.files.enumerated().filter { index, file in
+      !file.isDamaged && !file.isStored && !limits.skipped.contains(.file(file.file))
+        && tallies[.file(index)]?.followsSetBack != true
+    }
+    var job = emptyJob
+    job.files = JoinPolicy(maximumBytes: min(budget, limits.spaceBytes), now: now)
+      .filesToJoin(among: candidates.map(\.element))
+    return job.files.isEmpty ? nil : job
   }
 
   private var budget: UInt64 {
@@ -653,9 +668,10 @@ package struct MergePlanner {
       manifest.files.count < Manifest.maximumFiles(in: survey.state.clusterVersion) / 2
     else { return [] }
     let candidates = availableSegments.filter { survey.segments[$0].entries.upperBound <= limits.wantedFrom }
-    let policy = SortPolicy(
+    var policy = SortPolicy(
       groupBytes: (Self.segmentsAtOnce - 1) * limits.segmentBytes, liveBytes: liveBytes,
       shortestRetention: shortestRetention, isBusy: SortPolicy.isBusy(survey.segments, now: now))
+    policy.sortsAll = limits.savesMemory && survey.hasManyShares
     return Array(candidates.prefix(policy.countToSort(of: candidates.map { survey.segments[$0] })))
   }
 

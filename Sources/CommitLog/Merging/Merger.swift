@@ -84,16 +84,25 @@ struct Merger {
   }
 
   /// Returns the runs of each partition that has any after its start, in the order of the files.
-  private mutating func liveInputs() throws -> [(retentionClass: RetentionClass, inputs: [Input])] {
-    var inputs = Dictionary(grouping: try fileInputs() + rawInputs(), by: \.run.partition)
+  ///
+  /// They are unpacked for one partition at a time, because an input takes ten times the memory of its row.
+  private mutating func liveInputs() throws -> some Sequence<(retentionClass: RetentionClass, inputs: [Input])> {
+    let files = point.job.files
+    let directories = try files.map(directory)
+    let locations = RunLocations(directories)
+    let raw = Dictionary(grouping: try rawInputs(), by: \.run.partition)
     let order = point.partitions.sorted {
       ($0.value.retentionClass.rawValue, $0.key) < ($1.value.retentionClass.rawValue, $1.key)
     }
-    return order.compactMap { number, partition in
-      let live = (inputs.removeValue(forKey: number) ?? []).compactMap { input in
+    return order.lazy.compactMap { (number, partition) -> (retentionClass: RetentionClass, inputs: [Input])? in
+      let merged = locations[number].map { location in
+        let stored = directories[location.file][location.row]
+        return Input(run: stored.run, stored: (files[location.file], stored))
+      }
+      let live = (merged + (raw[number] ?? [])).compactMap { input in
         input.run.suffix(from: partition.start).map { Input(run: $0, stored: input.stored, locations: input.locations) }
       }.sorted { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }
-      return live.isEmpty ? nil : (partition.retentionClass, live)
+      return live.isEmpty ? nil : (retentionClass: partition.retentionClass, inputs: live)
     }
   }
 
@@ -196,11 +205,9 @@ struct Merger {
     return MergedBatch(contents: contents, appendTime: location.time)
   }
 
-  private func fileInputs() throws -> [Input] {
-    try point.job.files.flatMap { file -> [Input] in
-      if PlantedTierFault.mergeSkipsRemoteInput.isPlanted, log.merged.isEvicted(file) { return [] }
-      return try log.merged.runs(of: file).map { Input(run: $0.run, stored: (file, $0)) }
-    }
+  private func directory(of file: MergedFile) throws -> RunDirectory {
+    if PlantedTierFault.mergeSkipsRemoteInput.isPlanted, log.merged.isEvicted(file) { return [] }
+    return try log.merged.runs(of: file)
   }
 
   private mutating func rawInputs() throws -> [Input] {

@@ -13,7 +13,7 @@ struct PartitionHistories: Sequence, IteratorProtocol {
   /// Those that are yet to come, without their runs.
   private var rest: ArraySlice<(key: PartitionNumber, value: PartitionHistory)>
   /// Where the survey's files have the runs of each partition.
-  private var merged: [PartitionNumber: [(file: Int, row: Int)]] = [:]
+  private let merged: RunLocations
   /// For each segment, its first share that was not passed yet.
   private var cursors: [Int]
 
@@ -38,12 +38,10 @@ struct PartitionHistories: Sequence, IteratorProtocol {
         return PartitionHistory(settings, start: partition.startOffset, copiedEnd: copiedEnd)
       }
     }
-    for (index, file) in survey.files.enumerated() {
-      for (row, run) in file.runs.enumerated() {
-        if PlantedMergeFault.deletedTopicStays.isPlanted, all[run.partition] == nil {
-          all[run.partition] = PartitionHistory(TopicSettings(), start: Offset(0))
-        }
-        merged[run.partition, default: []].append((index, row))
+    merged = RunLocations(survey.files.map(\.directory))
+    if PlantedMergeFault.deletedTopicStays.isPlanted {
+      for number in merged.partitions where all[number] == nil {
+        all[number] = PartitionHistory(TopicSettings(), start: Offset(0))
       }
     }
     (self.survey, rest, cursors) = (survey, all.sorted { $0.key < $1.key }[...], survey.segments.map { _ in 0 })
@@ -52,8 +50,8 @@ struct PartitionHistories: Sequence, IteratorProtocol {
   mutating func next() -> (number: PartitionNumber, history: PartitionHistory)? {
     guard let (number, empty) = rest.popFirst() else { return nil }
     var history = empty
-    var runs: [(run: Run, source: PartitionHistory.Source)] = (merged[number] ?? []).map {
-      (survey.files[$0.file].runs[$0.row], .file($0.file))
+    var runs: [(run: Run, source: PartitionHistory.Source)] = merged[number].map {
+      (survey.files[$0.file].directory.run(at: $0.row), .file($0.file))
     }
     for span in survey.spans[number] ?? [] { runs.append((span.run, .span)) }
     for (run, source) in runs.sorted(by: { $0.run.offsets.lowerBound < $1.run.offsets.lowerBound }) {

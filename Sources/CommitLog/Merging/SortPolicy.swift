@@ -18,10 +18,12 @@ struct SortPolicy {
   var liveBytes: UInt64
   var shortestRetention: Duration?
   var isBusy: Bool
+  /// Whether every segment counts as scattered.
+  var sortsAll = false
 
   /// Returns how many of the oldest segments are to be sorted now.
   func countToSort(of segments: [LogSurvey.Segment]) -> Int {
-    let least: Scatter = isBusy ? .topics : .partitions
+    let least: Scatter = sortsAll ? .none : isBusy ? .topics : .partitions
     guard let last = segments.lastIndex(where: { $0.scatter >= least }) else { return 0 }
     let all = segments[...last].reduce(0) { $0 + $1.bytes }
     let scattered = segments.reduce(0) { $0 + ($1.scatter >= least ? $1.bytes : 0) }

@@ -158,6 +158,7 @@ extension Proglog_Admin_V1_GetStatusResponse {
     membersWithoutRoom = status.membersWithoutSpace.map(\.name)
     version = BuildVersion.current
     problem = status.problem ?? ""
+    memoryProblem = status.memoryProblem ?? ""
     clockProblem = status.clockProblem ?? ""
     settings = status.settings.values
     clusterVersion = status.clusterVersion.rawValue

@@ -2,7 +2,7 @@ package import Broker
 import LogFormat
 import ProgLogAPI
 package import RPCServer
-import ReplicatedState
+import ReplicaInterface
 import SwiftProtobuf
 
 /// The methods for the limits of the replicated tables, served on the event loop that owns the log.
@@ -35,16 +35,31 @@ package struct LimitService: Sendable {
       guard !call.isEnded else { return }
       switch result {
       case .failure(let error): call.finish(RPCStatus(error))
-      case .success(let (used, limits)):
-        func table(_ field: KeyPath<StateLimits, Int>) -> Proglog_Admin_V1_LimitsResponse.Table {
-          .with { ($0.used, $0.limit) = (UInt64(used[keyPath: field]), UInt64(limits[keyPath: field])) }
-        }
+      case .success(let uses):
         var response = Proglog_Admin_V1_LimitsResponse()
-        response.producerPairs = table(\.producerPairs)
-        response.groupBytes = table(\.groupBytes)
-        response.transactionBytes = table(\.transactionBytes)
+        for use in uses {
+          let table = Proglog_Admin_V1_LimitsResponse.Table(use)
+          switch use.team == nil ? BoundedTable(rawValue: use.table) : nil {
+          case .producers: response.producerPairs = table
+          case .groups: response.groupBytes = table
+          case .transactions: response.transactionBytes = table
+          default: response.others.append(table)
+          }
+        }
         call.respond(with: response)
       }
     }
+  }
+}
+
+extension Proglog_Admin_V1_LimitsResponse.Table {
+  fileprivate init(_ use: TableUse) {
+    self.init()
+    name = use.table
+    team = use.team ?? ""
+    unit = use.unit
+    used = UInt64(clamping: use.used)
+    limit = UInt64(clamping: use.limit ?? 0)
+    if let lower = use.memoryLimit { memoryLimit = UInt64(clamping: lower) }
   }
 }

@@ -24,6 +24,7 @@ extension MemberReport {
     firstSegment = end.rawValue > 0 && first <= end ? first..<end : nil
     clock = message.clock == 0 ? nil : Timestamp(microseconds: message.clock)
     deletion = message.hasDeletion ? DeletionSettings(message.deletion) : nil
+    memoryLimitBytes = message.memoryLimitBytes == 0 ? nil : Int(clamping: message.memoryLimitBytes)
   }
 
   var message: Proglog_Admin_V1_GetFilesResponse {
@@ -34,6 +35,7 @@ extension MemberReport {
     message.point = files.point.rawValue
     message.clock = clock?.microseconds ?? 0
     if let deletion { message.deletion = deletion.message }
+    message.memoryLimitBytes = UInt64(memoryLimitBytes ?? 0)
     switch files.outcome {
     case .failed(let why): message.failure = why
     // A leader of an earlier release needs a quorum for every merge, and abandons this one.

@@ -56,6 +56,7 @@ extension RPCStatus {
       case .partitionDeleted: .partitionIsGone
       case .transaction, .mirrored: RPCStatus(.failedPrecondition, message)
       case .groupsFull: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("GROUPS_FULL")])
+      case .memoryFull: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("MEMORY_FULL")])
       case .tooManyProducers: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("TOO_MANY_PRODUCERS")])
       }
   }

@@ -42,7 +42,7 @@ extension KafkaFailure {
       case .recordTooLarge, .batchTooLarge: .messageTooLarge
       case .invalidBatch: .invalidRecord
       // Clients try again later at the same server.
-      case .overloaded, .tooManyProducers: .requestTimedOut
+      case .overloaded, .tooManyProducers, .memoryFull: .requestTimedOut
       case .refused: .storageError
       // They look for the leader, and try again.
       case .notLeader, .transferring, .leadershipLost, .notReady, .shuttingDown: .notLeaderOrFollower

@@ -33,7 +33,7 @@ struct HeapTrimmer {
 
   /// Whether a small container is about half full, so that memory counts for more than page faults do.
   func isTight(residentBytes: Int) -> Bool {
-    share != .full && residentBytes > max(share.of(Self.leastBytes), MemoryShare.leastBytes / 2)
+    !share.isAmple && residentBytes > max(share.of(Self.leastBytes), MemoryShare.leastBytes / 2)
   }
 
   /// Runs until it is cancelled.

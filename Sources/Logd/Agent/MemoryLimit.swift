@@ -43,9 +43,7 @@ enum MemoryLimit {
       metadata["what_to_do"] = "allow at least \(MemoryShare.leastBytes >> 20) MiB: see docs/operating/sizing.md#memory"
       logger.warning("the memory limit is too low: under load, the kernel can kill this node", metadata: metadata)
     } else if limit < MemoryShare.ampleBytes {
-      metadata["what_to_do"] =
-        "if teams share this cluster, lower 'logctl cluster limits': see docs/operating/sizing.md#memory"
-      logger.notice("caches and queues are smaller than usual, to fit the memory limit", metadata: metadata)
+      logger.notice("caches, queues and tables are smaller than usual, to fit the memory limit", metadata: metadata)
     }
     return MemoryShare(limitBytes: limit)
   }

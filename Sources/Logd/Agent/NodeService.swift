@@ -460,6 +460,7 @@ extension NodeConfiguration {
     // An election must fit into it.
     replica.maximumStaleness = maximumStaleness == .zero ? nil : TimeAmount(max(maximumStaleness, electionTimeout * 3))
     replica.producerMemoryBytes = fit(replica.maximumUncommittedBytes, into: memory)
+    replica.memoryLimitBytes = memory.limitBytes
     replica.offsetsRetention = offsetsRetention
     replica.allowsDirectWrites = !usesPageCacheOnly
     return replica

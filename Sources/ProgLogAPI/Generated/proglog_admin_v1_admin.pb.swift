@@ -446,6 +446,12 @@ package nonisolated struct Proglog_Admin_V1_GetStatusResponse: @unchecked Sendab
   /// Clears the value of `disk`. Subsequent reads from it will return its default value.
   package mutating func clearDisk() {_uniqueStorage()._disk = nil}
 
+  /// On the leader: a sentence for people, if the memory of the smallest voter keeps tables from growing.
+  package var memoryProblem: String {
+    get {_storage._memoryProblem}
+    set {_uniqueStorage()._memoryProblem = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1200,40 +1206,46 @@ package nonisolated struct Proglog_Admin_V1_SetLimitsRequest: Sendable {
   fileprivate var _transactionBytes: UInt64? = nil
 }
 
-package nonisolated struct Proglog_Admin_V1_LimitsResponse: Sendable {
+package nonisolated struct Proglog_Admin_V1_LimitsResponse: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// Pairs of an idempotent producer and a partition.
   package var producerPairs: Proglog_Admin_V1_LimitsResponse.Table {
-    get {_producerPairs ?? Proglog_Admin_V1_LimitsResponse.Table()}
-    set {_producerPairs = newValue}
+    get {_storage._producerPairs ?? Proglog_Admin_V1_LimitsResponse.Table()}
+    set {_uniqueStorage()._producerPairs = newValue}
   }
   /// Returns true if `producerPairs` has been explicitly set.
-  package var hasProducerPairs: Bool {self._producerPairs != nil}
+  package var hasProducerPairs: Bool {_storage._producerPairs != nil}
   /// Clears the value of `producerPairs`. Subsequent reads from it will return its default value.
-  package mutating func clearProducerPairs() {self._producerPairs = nil}
+  package mutating func clearProducerPairs() {_uniqueStorage()._producerPairs = nil}
 
   /// Consumer groups with their members and offsets.
   package var groupBytes: Proglog_Admin_V1_LimitsResponse.Table {
-    get {_groupBytes ?? Proglog_Admin_V1_LimitsResponse.Table()}
-    set {_groupBytes = newValue}
+    get {_storage._groupBytes ?? Proglog_Admin_V1_LimitsResponse.Table()}
+    set {_uniqueStorage()._groupBytes = newValue}
   }
   /// Returns true if `groupBytes` has been explicitly set.
-  package var hasGroupBytes: Bool {self._groupBytes != nil}
+  package var hasGroupBytes: Bool {_storage._groupBytes != nil}
   /// Clears the value of `groupBytes`. Subsequent reads from it will return its default value.
-  package mutating func clearGroupBytes() {self._groupBytes = nil}
+  package mutating func clearGroupBytes() {_uniqueStorage()._groupBytes = nil}
 
   /// Transactional IDs and their open transactions.
   package var transactionBytes: Proglog_Admin_V1_LimitsResponse.Table {
-    get {_transactionBytes ?? Proglog_Admin_V1_LimitsResponse.Table()}
-    set {_transactionBytes = newValue}
+    get {_storage._transactionBytes ?? Proglog_Admin_V1_LimitsResponse.Table()}
+    set {_uniqueStorage()._transactionBytes = newValue}
   }
   /// Returns true if `transactionBytes` has been explicitly set.
-  package var hasTransactionBytes: Bool {self._transactionBytes != nil}
+  package var hasTransactionBytes: Bool {_storage._transactionBytes != nil}
   /// Clears the value of `transactionBytes`. Subsequent reads from it will return its default value.
-  package mutating func clearTransactionBytes() {self._transactionBytes = nil}
+  package mutating func clearTransactionBytes() {_uniqueStorage()._transactionBytes = nil}
+
+  /// The other tables, and the fullest shares of teams.
+  package var others: [Proglog_Admin_V1_LimitsResponse.Table] {
+    get {_storage._others}
+    set {_uniqueStorage()._others = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1244,18 +1256,38 @@ package nonisolated struct Proglog_Admin_V1_LimitsResponse: Sendable {
 
     package var used: UInt64 = 0
 
+    /// 0 if only memory limits the table.
     package var limit: UInt64 = 0
+
+    /// Set if the memory of the smallest voter allows less than `limit`. It changes as the other tables do.
+    package var memoryLimit: UInt64 {
+      get {_memoryLimit ?? 0}
+      set {_memoryLimit = newValue}
+    }
+    /// Returns true if `memoryLimit` has been explicitly set.
+    package var hasMemoryLimit: Bool {self._memoryLimit != nil}
+    /// Clears the value of `memoryLimit`. Subsequent reads from it will return its default value.
+    package mutating func clearMemoryLimit() {self._memoryLimit = nil}
+
+    /// This and the following are empty up to release 0.5.0.
+    package var name: String = String()
+
+    /// bytes, pairs or partitions.
+    package var unit: String = String()
+
+    /// Empty for a whole table.
+    package var team: String = String()
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package init() {}
+
+    fileprivate var _memoryLimit: UInt64? = nil
   }
 
   package init() {}
 
-  fileprivate var _producerPairs: Proglog_Admin_V1_LimitsResponse.Table? = nil
-  fileprivate var _groupBytes: Proglog_Admin_V1_LimitsResponse.Table? = nil
-  fileprivate var _transactionBytes: Proglog_Admin_V1_LimitsResponse.Table? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct Proglog_Admin_V1_OverrideFileRequest: Sendable {
@@ -1466,7 +1498,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetStatusResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0\u{1}remote\0\u{3}queue_problems\0\u{3}clock_problem\0\u{3}members_without_room\0\u{1}recovery\0\u{2}\u{6}disk\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0\u{1}remote\0\u{3}queue_problems\0\u{3}clock_problem\0\u{3}members_without_room\0\u{1}recovery\0\u{2}\u{6}disk\0\u{4}\u{5}memory_problem\0")
 
   fileprivate class _StorageClass {
     var _node: Proglog_Admin_V1_Node? = nil
@@ -1504,6 +1536,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
     var _membersWithoutRoom: [String] = []
     var _recovery: Proglog_Admin_V1_RecoveryStatus? = nil
     var _disk: Proglog_Admin_V1_DiskStatus? = nil
+    var _memoryProblem: String = String()
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1549,6 +1582,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       _membersWithoutRoom = source._membersWithoutRoom
       _recovery = source._recovery
       _disk = source._disk
+      _memoryProblem = source._memoryProblem
     }
   }
 
@@ -1602,6 +1636,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         case 33: try { try decoder.decodeRepeatedStringField(value: &_storage._membersWithoutRoom) }()
         case 34: try { try decoder.decodeSingularMessageField(value: &_storage._recovery) }()
         case 40: try { try decoder.decodeSingularMessageField(value: &_storage._disk) }()
+        case 45: try { try decoder.decodeSingularStringField(value: &_storage._memoryProblem) }()
         default: break
         }
       }
@@ -1719,6 +1754,9 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       try { if let v = _storage._disk {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
       } }()
+      if !_storage._memoryProblem.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._memoryProblem, fieldNumber: 45)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1763,6 +1801,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         if _storage._membersWithoutRoom != rhs_storage._membersWithoutRoom {return false}
         if _storage._recovery != rhs_storage._recovery {return false}
         if _storage._disk != rhs_storage._disk {return false}
+        if _storage._memoryProblem != rhs_storage._memoryProblem {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -3010,7 +3049,98 @@ nonisolated extension Proglog_Admin_V1_SetLimitsRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Proglog_Admin_V1_LimitsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".LimitsResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}producer_pairs\0\u{3}group_bytes\0\u{3}transaction_bytes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}producer_pairs\0\u{3}group_bytes\0\u{3}transaction_bytes\0\u{1}others\0")
+
+  fileprivate class _StorageClass {
+    var _producerPairs: Proglog_Admin_V1_LimitsResponse.Table? = nil
+    var _groupBytes: Proglog_Admin_V1_LimitsResponse.Table? = nil
+    var _transactionBytes: Proglog_Admin_V1_LimitsResponse.Table? = nil
+    var _others: [Proglog_Admin_V1_LimitsResponse.Table] = []
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _producerPairs = source._producerPairs
+      _groupBytes = source._groupBytes
+      _transactionBytes = source._transactionBytes
+      _others = source._others
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._producerPairs) }()
+        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._groupBytes) }()
+        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._transactionBytes) }()
+        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._others) }()
+        default: break
+        }
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      try { if let v = _storage._producerPairs {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+      } }()
+      try { if let v = _storage._groupBytes {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+      } }()
+      try { if let v = _storage._transactionBytes {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      } }()
+      if !_storage._others.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._others, fieldNumber: 4)
+      }
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_LimitsResponse, rhs: Proglog_Admin_V1_LimitsResponse) -> Bool {
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._producerPairs != rhs_storage._producerPairs {return false}
+        if _storage._groupBytes != rhs_storage._groupBytes {return false}
+        if _storage._transactionBytes != rhs_storage._transactionBytes {return false}
+        if _storage._others != rhs_storage._others {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_LimitsResponse.Table: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = Proglog_Admin_V1_LimitsResponse.protoMessageName + ".Table"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}used\0\u{1}limit\0\u{3}memory_limit\0\u{1}name\0\u{1}unit\0\u{1}team\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3018,9 +3148,12 @@ nonisolated extension Proglog_Admin_V1_LimitsResponse: SwiftProtobuf.Message, Sw
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._producerPairs) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._groupBytes) }()
-      case 3: try { try decoder.decodeSingularMessageField(value: &self._transactionBytes) }()
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.used) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.limit) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self._memoryLimit) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.unit) }()
+      case 6: try { try decoder.decodeSingularStringField(value: &self.team) }()
       default: break
       }
     }
@@ -3031,50 +3164,23 @@ nonisolated extension Proglog_Admin_V1_LimitsResponse: SwiftProtobuf.Message, Sw
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
     // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._producerPairs {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    try { if let v = self._groupBytes {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    } }()
-    try { if let v = self._transactionBytes {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    } }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: Proglog_Admin_V1_LimitsResponse, rhs: Proglog_Admin_V1_LimitsResponse) -> Bool {
-    if lhs._producerPairs != rhs._producerPairs {return false}
-    if lhs._groupBytes != rhs._groupBytes {return false}
-    if lhs._transactionBytes != rhs._transactionBytes {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Proglog_Admin_V1_LimitsResponse.Table: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = Proglog_Admin_V1_LimitsResponse.protoMessageName + ".Table"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}used\0\u{1}limit\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.used) }()
-      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.limit) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
     if self.used != 0 {
       try visitor.visitSingularUInt64Field(value: self.used, fieldNumber: 1)
     }
     if self.limit != 0 {
       try visitor.visitSingularUInt64Field(value: self.limit, fieldNumber: 2)
+    }
+    try { if let v = self._memoryLimit {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 3)
+    } }()
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 4)
+    }
+    if !self.unit.isEmpty {
+      try visitor.visitSingularStringField(value: self.unit, fieldNumber: 5)
+    }
+    if !self.team.isEmpty {
+      try visitor.visitSingularStringField(value: self.team, fieldNumber: 6)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -3082,6 +3188,10 @@ nonisolated extension Proglog_Admin_V1_LimitsResponse.Table: SwiftProtobuf.Messa
   package static func ==(lhs: Proglog_Admin_V1_LimitsResponse.Table, rhs: Proglog_Admin_V1_LimitsResponse.Table) -> Bool {
     if lhs.used != rhs.used {return false}
     if lhs.limit != rhs.limit {return false}
+    if lhs._memoryLimit != rhs._memoryLimit {return false}
+    if lhs.name != rhs.name {return false}
+    if lhs.unit != rhs.unit {return false}
+    if lhs.team != rhs.team {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

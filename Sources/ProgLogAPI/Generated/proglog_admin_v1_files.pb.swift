@@ -168,6 +168,12 @@ package nonisolated struct Proglog_Admin_V1_GetFilesResponse: @unchecked Sendabl
   /// Clears the value of `deletion`. Subsequent reads from it will return its default value.
   package mutating func clearDeletion() {_uniqueStorage()._deletion = nil}
 
+  /// The limit of its cgroup. 0 without one, and from nodes that do not know the field.
+  package var memoryLimitBytes: UInt64 {
+    get {_storage._memoryLimitBytes}
+    set {_uniqueStorage()._memoryLimitBytes = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Outcome: Equatable, Sendable {
@@ -455,7 +461,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetFilesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}time\0\u{3}free_bytes\0\u{3}disk_bytes\0\u{3}complete_at\0\u{1}point\0\u{1}made\0\u{1}failure\0\u{1}files\0\u{3}file_bytes\0\u{3}lacking_files\0\u{1}names\0\u{1}segments\0\u{1}activity\0\u{3}first_index\0\u{3}first_segment_end\0\u{3}damaged_segments\0\u{1}clock\0\u{1}deletion\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}time\0\u{3}free_bytes\0\u{3}disk_bytes\0\u{3}complete_at\0\u{1}point\0\u{1}made\0\u{1}failure\0\u{1}files\0\u{3}file_bytes\0\u{3}lacking_files\0\u{1}names\0\u{1}segments\0\u{1}activity\0\u{3}first_index\0\u{3}first_segment_end\0\u{3}damaged_segments\0\u{1}clock\0\u{1}deletion\0\u{3}memory_limit_bytes\0")
 
   fileprivate class _StorageClass {
     var _incarnation: String = String()
@@ -476,6 +482,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
     var _damagedSegments: UInt32 = 0
     var _clock: Int64 = 0
     var _deletion: Proglog_Admin_V1_DeletionSettings? = nil
+    var _memoryLimitBytes: UInt64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -504,6 +511,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
       _damagedSegments = source._damagedSegments
       _clock = source._clock
       _deletion = source._deletion
+      _memoryLimitBytes = source._memoryLimitBytes
     }
   }
 
@@ -555,6 +563,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
         case 17: try { try decoder.decodeSingularUInt32Field(value: &_storage._damagedSegments) }()
         case 18: try { try decoder.decodeSingularInt64Field(value: &_storage._clock) }()
         case 19: try { try decoder.decodeSingularMessageField(value: &_storage._deletion) }()
+        case 20: try { try decoder.decodeSingularUInt64Field(value: &_storage._memoryLimitBytes) }()
         default: break
         }
       }
@@ -629,6 +638,9 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
       try { if let v = _storage._deletion {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
       } }()
+      if _storage._memoryLimitBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._memoryLimitBytes, fieldNumber: 20)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -656,6 +668,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
         if _storage._damagedSegments != rhs_storage._damagedSegments {return false}
         if _storage._clock != rhs_storage._clock {return false}
         if _storage._deletion != rhs_storage._deletion {return false}
+        if _storage._memoryLimitBytes != rhs_storage._memoryLimitBytes {return false}
         return true
       }
       if !storagesAreEqual {return false}

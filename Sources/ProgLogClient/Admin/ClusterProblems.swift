@@ -85,6 +85,7 @@ package struct ClusterProblems {
     if let problem = best.archiveProblem {
       problems.append(ClusterProblem(.archive, "the backup has a problem: \(problem)"))
     }
+    if let problem = best.memoryProblem { problems.append(ClusterProblem(.other, problem)) }
     return problems + best.queueProblems.map { ClusterProblem(.other, $0) }
   }
 

@@ -152,6 +152,8 @@ package struct NodeReport: Sendable, Hashable {
   package var retention: RetentionReport?
   /// The leader has a sentence for each of the first blocked queues.
   package var queueProblems: [String] = []
+  /// On a leader, a sentence that names the tables which lack memory.
+  package var memoryProblem: String?
   /// How its clock differs from those of the voters, in a sentence.
   package var clockProblem: String?
   /// `nil` while it has a leader, unless it has recovered its cluster; and for release 0.3.0 and earlier.
@@ -269,6 +271,7 @@ extension NodeReport {
     self.settings = status.settings
     self.queueProblems = status.queueProblems
     self.recovery = status.hasRecovery ? RecoveryReport(status.recovery) : nil
+    self.memoryProblem = status.memoryProblem.nonEmpty
     self.clockProblem = status.clockProblem.nonEmpty
     for file in ReloadedFile.allCases { self.fileVersions[file] = self.settings.removeValue(forKey: file.statusKey) }
     self.tls = status.hasTls ? NodeTLSReport(status.tls) : nil

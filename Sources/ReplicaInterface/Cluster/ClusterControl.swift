@@ -49,6 +49,8 @@ package struct NodeStatus: Sendable {
   package var problem: String?
   /// How its clock differs from those of the voters, in a sentence.
   package var clockProblem: String?
+  /// On a leader: see ``StateBudget/problem``.
+  package var memoryProblem: String?
   /// On a leader that refuses producers although its own disk has space: the voters whose disks have none.
   package var membersWithoutSpace: [NodeID] = []
   package var settings = SharedSettings(values: [:])

@@ -20,6 +20,8 @@ extension Command {
     package var maximumEntryBytes: Int
     /// Whether a partition has records in object storage from an offset on.
     package var hasStoredRecords: (PartitionNumber, Offset) -> Bool = { _, _ in false }
+    /// It is nil where only the limits in `state` count.
+    package var budget: StateBudget?
 
     package init(
       state: DerivedState?, committedVersion: ClusterVersion, refusal: ProduceError?, unproposedEntries: [RecordBatch],
@@ -67,7 +69,10 @@ extension Command {
   /// - Throws: a refusal that needs no entry.
   package func plan(in context: Context, status: @autoclosure () -> NodeStatus) throws(Failure) -> Plan {
     if let refusal = context.refusal, !isAllowed(despite: refusal) { throw .notWritten(refusal) }
-    guard let state = context.state else { throw .notWritten(.notReady) }
+    guard var state = context.state else { throw .notWritten(.notReady) }
+    if let budget = context.budget, budget.smallest != nil {
+      state.assumeLimits(groupBytes: budget.limit(of: .groups), transactionBytes: budget.limit(of: .transactions))
+    }
     switch self {
     case .topic(let change): return try Self.plan(change, state, context)
     case .group(let name, let change): return try Self.plan(GroupChanges([(name, change)]), state, context)
@@ -103,6 +108,7 @@ extension Command {
     if let feature = change.feature { try state.require(feature) }
     if let refusal = state.mirrors.refusal(of: change, in: state.topics) { throw .notWritten(.mirrored(refusal)) }
     try checkCompaction(of: change, state, context)
+    try context.budget?.checkGrowth(of: .partitions, to: partitionCount(after: change, in: state))
     switch state.topics.verdict(on: change) {
     case .refused(.partitionsOfCluster(let wanted)):
       let purges = try Self.purges(freeing: wanted, in: state.topics)
@@ -111,6 +117,15 @@ extension Command {
     // The change that it repeats may not be committed yet. Once this one is, which changes nothing, that is too.
     case .next, .done: return Plan(entries: [.topicChange(change, timestamp: context.time)], answerWhen: .readable)
     }
+  }
+
+  private static func partitionCount(after change: TopicChange, in state: DerivedState) -> Int {
+    var state = state
+    switch change {
+    case .create, .alter: state.apply(change)
+    case .delete, .softDelete, .undelete, .moveStarts: break
+    }
+    return state.topics.partitions.count
   }
 
   /// Compacted topics stay on the disks, so all of the topic would have to come back.
@@ -143,10 +158,25 @@ extension Command {
   ) throws(Failure) -> Plan {
     guard !command.writesGroupOffsets || context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
     try state.require(command.feature)
+    if let changes = command as? AccessChanges {
+      try context.budget?.checkGrowth(of: .access, to: accessBytes(after: changes, in: state))
+    }
+    let entries: [RecordBatch]
     do {
-      let entries = try command.entries(in: state, at: context.time, maximumEntryBytes: context.maximumEntryBytes)
-      return Plan(entries: entries, answerWhen: command.recordBytes == nil ? .readable : .committed)
+      entries = try command.entries(in: state, at: context.time, maximumEntryBytes: context.maximumEntryBytes)
     } catch { throw .table(error) }
+    if command is MirrorTableCommand, command.recordBytes == nil {
+      for case .topic(let change) in entries.filter(\.holdsChanges).flatMap(\.changes) {
+        try context.budget?.checkGrowth(of: .partitions, to: partitionCount(after: change, in: state))
+      }
+    }
+    return Plan(entries: entries, answerWhen: command.recordBytes == nil ? .readable : .committed)
+  }
+
+  private static func accessBytes(after changes: AccessChanges, in state: DerivedState) -> Int {
+    var table = state.access
+    table.apply(changes)
+    return table.byteCount
   }
 
   private static func plan(_ changes: GroupChanges, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {

@@ -60,6 +60,8 @@ package struct MemberReport: Sendable {
   /// Its wall clock, with any leap that `time` leaves out. This and `deletion` are nil if its release does not say.
   package var clock: Timestamp?
   package var deletion: DeletionSettings?
+  /// It is nil without a limit, or if its release does not say.
+  package var memoryLimitBytes: Int?
   package var freeBytes: UInt64
   package var diskBytes: UInt64
   package var files = FileReport()

@@ -37,6 +37,8 @@ package enum ProduceError: Error, Sendable {
   case transaction(TransactionRefusal)
   /// No other producer can be remembered for a while, of any team or of this one; the text says which.
   case tooManyProducers(String)
+  /// The smallest voter could not keep track of more records. The text has the remedy.
+  case memoryFull(String)
 }
 
 extension ProduceError: CustomStringConvertible {
@@ -70,7 +72,7 @@ extension ProduceError: CustomStringConvertible {
       "consumer groups have reached the cluster's limit in bytes, or one change of them a batch's: delete some that are "
         + "not used, or give them fewer members, partitions or metadata"
     case .transaction(let refusal): refusal.description
-    case .tooManyProducers(let why), .mirrored(let why): why
+    case .tooManyProducers(let why), .memoryFull(let why), .mirrored(let why): why
     }
   }
 }

@@ -57,6 +57,12 @@ package struct DerivedState: Hashable, Sendable {
 
   package subscript<Table: ReplicatedTable>(table: Table.Type) -> Table { table.stored(in: self) }
 
+  /// Changes only this copy, by which a leader then plans. The log keeps its own limits.
+  package mutating func assumeLimits(groupBytes: Int, transactionBytes: Int) {
+    limits.groupBytes = groupBytes
+    limits.transactionBytes = transactionBytes
+  }
+
   /// Why producers may not write to the partition; nil if they may.
   package func refusal(toWrite partition: PartitionNumber) -> String? {
     mirrors.refusal(toWrite: partition, in: topics)

@@ -118,6 +118,7 @@ struct MergeDriver {
     observation.deletion = view.members.safest(with: files.deletion)
     (observation.lastMerge, observation.lackingFiles) = (lastMerge, log.merged.lacking)
     (observation.rewrite, observation.lacksArchive) = (files.keeper.rewrite, files.lacksArchive)
+    observation.needsFewerRuns = view.needsFewerRuns
     observation.startAfterGap = log.startAfterGap(by: view.committed.state)
     return observation
   }
@@ -170,6 +171,7 @@ struct MergeDriver {
         "compaction waits, because it would enlarge compressed topics in this cluster version",
         metadata: ["topics": "\(plan.postponedTopics.prefix(Self.namedTopics).joined(separator: ", "))"])
     }
+    files.replica.noteFileBytes(survey.memoryBytes)
     try await carryOut(leader.planned(plan, survey, for: request, at: files.now), view)
   }
 }

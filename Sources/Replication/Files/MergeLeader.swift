@@ -70,6 +70,8 @@ package struct MergeLeader: Sendable {
     package var startAfterGap: LogIndex?
     /// That gap precedes the first topic or plan, so a plan would move the start past it, and its records have not expired.
     package var lacksRetainedRecords = false
+    /// See ``StateBudget/needsFewerRuns``.
+    package var needsFewerRuns = false
 
     package init(committed: CommittedState, members: Raft.Configuration, reports: [Peer: MemberReport]) {
       (self.committed, self.members, self.reports) = (committed, members, reports)
@@ -268,6 +270,7 @@ package struct MergeLeader: Sendable {
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
     (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)
     limits.tiering = observation.committed.state.tiering(by: settings.tiering)
+    limits.savesMemory = observation.needsFewerRuns
     limits.lostBefore = observation.repairableBefore
     if limits.tiering != nil { limits.archivedBefore = observation.archivedBefore }
     return limits

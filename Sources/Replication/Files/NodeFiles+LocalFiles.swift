@@ -32,6 +32,7 @@ extension NodeFiles: LocalFiles {
       var report = report(at: clock)
       report.clock = clock
       report.deletion = deletion
+      report.memoryLimitBytes = settings.memory.limitBytes
       guard withNames else { return report }
       let objects = leads ? log.merged.storedFiles.keys.inMergeOrder : []
       report.fileNames = log.merged.localFiles.map(\.name) + objects.map { $0.name + MergedFile.objectSuffix }

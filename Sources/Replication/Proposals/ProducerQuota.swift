@@ -14,6 +14,8 @@ final class ProducerQuota {
   private static let teamsInMetrics = 10
 
   var teams: TeamLookup?
+  /// The number of pairs that the voters' memory allows.
+  var memoryLimit = Int.max
   private let views: StateViews
   private let environment: any NodeEnvironment
   private let logger: Logger
@@ -34,6 +36,13 @@ final class ProducerQuota {
   /// On a leader; idle ones are released at each review.
   var activePairs: Int { shares.count }
 
+  var uses: [TableUse] {
+    let table = BoundedTable.producers
+    return shares.counts.map { team, pairs in
+      TableUse(table.rawValue, team: "\(team)", in: table.unit, used: pairs, limit: shares.limit(of: team))
+    }
+  }
+
   /// - Returns: why the producer's batch is refused; nil if the table will remember it.
   func reservePair(of producer: TopicProducer, for write: TopicWrite, termAsLeader term: Term?) -> ProduceError? {
     adoptPairs(in: term)
@@ -45,6 +54,7 @@ final class ProducerQuota {
     let remedy =
       "reuse producers instead of creating new ones; a pair is released \(TopicProducers.protection.components.seconds) s "
       + "after its last batch"
+      + (views.proposed.topicProducers?.limit ?? 0 > memoryLimit ? "; or give the voters more memory" : "")
     if let leftOut = throttle.admit(at: environment.now) {
       var metadata: Logger.Metadata = [
         "team": "\(team)", "pairs": "\(pairs)", "pairs_of_all_teams": "\(total)", "left_out": "\(leftOut)",
@@ -80,7 +90,7 @@ final class ProducerQuota {
 
   /// The log does not say which user wrote a batch, so a new leader counts the pairs that it finds by their topics.
   private func adoptPairs(in term: Term?) {
-    defer { self.shares.capacity = views.proposed.topicProducers?.limit ?? self.shares.capacity }
+    defer { self.shares.capacity = min(views.proposed.topicProducers?.limit ?? self.shares.capacity, memoryLimit) }
     guard self.term != term else { return }
     var shares = ProducerShares(capacity: 0)
     if term != nil {

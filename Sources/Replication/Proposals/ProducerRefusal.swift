@@ -7,16 +7,19 @@ enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
   case diskFull
   /// The space left on a quorum's disks is reserved for merges.
   case diskSpaceLow(DiskSpace)
+  /// The smallest voter could not keep track of more records. The text is the remedy.
+  case memoryFull(String)
   case overloaded
   case tooManyProducers
 
-  static let labels = ["disk_full", "disk_space_low", "overloaded", "too_many_producers"]
+  static let labels = ["disk_full", "disk_space_low", "memory_full", "overloaded", "too_many_producers"]
 
   /// In the metric and the log.
   var label: String {
     switch self {
     case .diskFull: "disk_full"
     case .diskSpaceLow: "disk_space_low"
+    case .memoryFull: "memory_full"
     case .overloaded: "overloaded"
     case .tooManyProducers: "too_many_producers"
     }
@@ -29,6 +32,8 @@ enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
     case .diskSpaceLow(let space):
       "producers are refused because a quorum has only \(space.freeBytes >> 20) MiB of disk space free, and "
         + "\(space.requiredBytes >> 20) MiB must stay free for merges; \(remedy)"
+    case .memoryFull(let remedy):
+      "producers are refused because no memory is left to keep track of more records in so many partitions: \(remedy)"
     case .overloaded:
       "producers are refused because they send more than a quorum commits; check the members' disks and network, or "
         + "send less"

@@ -27,6 +27,7 @@ extension Replica: ClusterControl {
     status.archive = state.isLeader ? state.files.archive : nil
     status.remote = state.files.remote
     status.disk = state.files.disk
+    status.memoryProblem = state.memory.problem
     status.clockProblem = state.clocks.problem
     status.retention = retentionStatus
     if status.retention.isHeld, state.files.space.shortage != nil {

@@ -21,6 +21,11 @@ extension Replica {
     {
       return completion(.failure(.notWritten(overload)))
     }
+    if case .table(let command) = command, command.recordBytes != nil,
+      let refusal = refusalForMemory(as: command.spacePriority)
+    {
+      return completion(.failure(.notWritten(refusal)))
+    }
     let plan: Command.Plan
     do { plan = try self.plan(command) } catch { return completion(.failure(error)) }
     let (answer, stage) = (plan.answer, plan.answerWhen)
@@ -45,6 +50,7 @@ extension Replica {
       unproposedEntries: state.proposals.unproposedEntries, hasUnproposedRecords: state.proposals.hasOpenTopics,
       time: environment.time, maximumEntryBytes: batchLimits.maximumBatchBytes)
     context.hasStoredRecords = log.merged.hasStoredRecords
+    context.budget = stateBudget
     return try command.plan(in: context, status: nodeStatus)
   }
 

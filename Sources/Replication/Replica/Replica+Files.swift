@@ -39,6 +39,7 @@ extension Replica {
     var members: MemberClocks
     /// See ``SpaceEstimate/proposedBytes``.
     var proposedBytes: UInt64
+    var needsFewerRuns: Bool
 
     var committedBytes: UInt64 { proposedBytes - min(proposedBytes, UInt64(status.raft.uncommittedBytes)) }
     var leads: Bool { status.raft.role.role == .leader && status.raft.hasCommittedInTerm }
@@ -52,7 +53,7 @@ extension Replica {
         FileView(
           committed: CommittedState($0, end: state.views.end), status: nodeStatus, now: environment.time,
           members: state.clocks.members,
-          proposedBytes: state.files.space.proposedBytes)
+          proposedBytes: state.files.space.proposedBytes, needsFewerRuns: stateBudget?.needsFewerRuns == true)
       }
     }.get()
   }

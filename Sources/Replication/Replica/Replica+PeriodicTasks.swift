@@ -28,6 +28,7 @@ extension Replica {
     reviewFollowerMode()
     reportRefusingMembers()
     reportDivergence()
+    reviewMemory()
     reportProducerRefusal()
     recordProgress()
     state.deletions.endWindow(at: environment.now)
@@ -37,13 +38,7 @@ extension Replica {
     expireTransactions()
     reviewProducerShares()
     confirmTables()
-    recordTables()
     shareState()
-  }
-
-  private func recordTables() {
-    let (tables, pairs) = (state.isLeader ? state.views.proposed.state : nil, state.quota.activePairs)
-    state.reports.tables.record(tables, activePairs: pairs)
   }
 
   private func recordProgress() {

@@ -41,6 +41,7 @@ extension Replica {
       throw .notReady
     }
     guard version.has(.topics) else { throw .noTopics }
+    if !writes.isEmpty, let refusal = refusalForMemory(as: priority) { throw refusal }
     var bytes = 0
     for write in writes {
       guard write.partition != .log,

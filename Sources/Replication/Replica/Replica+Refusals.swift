@@ -19,6 +19,7 @@ extension Replica {
     guard state.isLeader else { return nil }
     if state.disk.refusal != nil { return .diskFull }
     if let space = state.files.space.shortage { return .diskSpaceLow(space) }
+    if let refusal = state.memory.refusal { return refusal }
     if state.reports.refusals.overload.isLasting { return .overloaded }
     return state.reports.refusals.fullTable.isLasting ? .tooManyProducers : nil
   }

@@ -40,6 +40,8 @@ package final class Replica: Sendable {
 
     /// A node with little memory takes less from producers. It still takes all that another leader may send.
     package var producerMemoryBytes = Int.max
+    /// It is nil if the process has no limit.
+    package var memoryLimitBytes: Int?
 
     /// Bytes that may be proposed and not committed before producers are told to come back later.
     package var maximumUncommittedBytes: Int { min(raft.maximumUncommittedBytes, producerMemoryBytes) }

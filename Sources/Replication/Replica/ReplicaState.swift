@@ -30,6 +30,7 @@ final class ReplicaState {
   var followerMode: FollowerMode
   var secondsSinceSharing = 0
   var files = FileState()
+  var memory = MemoryState()
   var clocks: ClockState
   var deletions: DeletionLog
   var peers = Peers()

@@ -1,6 +1,7 @@
 import CommitLog
 import DequeModule
 import LogFormat
+import ReplicaInterface
 import ReplicatedState
 
 /// The state derived from the core's batches, committed or not: topics, and the producers' batches, by which a leader
@@ -39,6 +40,7 @@ struct LogLedger {
   var groups: GroupTable? { isKnown ? known.groups : nil }
   var transactions: TransactionTable? { isKnown ? known.transactions : nil }
   var mirrors: MirrorTable? { isKnown ? known.mirrors : nil }
+  var sizes: TableSizes? { isKnown ? TableSizes(known) : nil }
   subscript<Table: ReplicatedTable>(table: Table.Type) -> Table? { isKnown ? known[table] : nil }
   /// Records of `log` before it are kept no longer.
   var start: Offset { logStart.offset }

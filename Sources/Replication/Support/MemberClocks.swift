@@ -2,7 +2,7 @@ import LogFormat
 import Raft
 import ReplicaInterface
 
-/// A node's view of the other members' clocks, and of the settings by which they delete. It is a value.
+/// A node's view of the other members' clocks, of the settings by which they delete, and of their memory. It is a value.
 ///
 /// A clock is kept as the time that it showed when this node's uptime was zero. So it runs on while its member is silent, and no
 /// change of this node's wall clock affects it.
@@ -13,6 +13,7 @@ struct MemberClocks {
     /// The least time that it has reached, by its last answer.
     var believed: Timestamp
     var deletion: DeletionSettings?
+    var memoryLimitBytes: Int?
   }
 
   let peer: Peer
@@ -41,7 +42,8 @@ struct MemberClocks {
       range = known
     }
     readings[member] = Reading(
-      clock: range, believed: report.time.advanced(by: .zero - uptime.upperBound), deletion: report.deletion)
+      clock: range, believed: report.time.advanced(by: .zero - uptime.upperBound), deletion: report.deletion,
+      memoryLimitBytes: report.memoryLimitBytes)
   }
 
   func quorumTime(own: Timestamp, uptime: Duration) -> QuorumTime? {
@@ -60,6 +62,12 @@ struct MemberClocks {
     let first = min(upper[clocks.count - quorum], lower[clocks.count - quorum].advanced(by: slack))
     let last = max(lower[quorum - 1], upper[quorum - 1].advanced(by: .zero - slack))
     return min(first, last)...max(first, last)
+  }
+
+  var memoryOfOtherVoters: [StateBudget.Voter] {
+    voters.compactMap { voter in
+      readings[voter]?.memoryLimitBytes.map { StateBudget.Voter(name: voter.id.name, memoryBytes: $0) }
+    }
   }
 
   func safest(with own: DeletionSettings) -> DeletionSettings {

@@ -9,7 +9,7 @@ import time
 
 from cluster import TIMEOUT, Program, eventually
 from programs import LOGCTL, PROGRAMS
-from queue_clients import GRPCQueue, HTTPQueue, Node, encode, refusals
+from queue_clients import GRPCQueue, HTTPQueue, Node, Refused, encode, refusals
 from queue_workers import HOUR, LIMIT, Case, deliveries, setUpModule, values  # noqa: F401
 from small_disk import small_disk
 
@@ -46,6 +46,19 @@ class Operations(Case):
         self.assertEqual(values(future.result(TIMEOUT)), ["b"])
         with self.refused(404):
             self.node.web("POST", "/queues/misspelt/pause")
+
+    def test_the_limits_show_the_table_of_queues_when_it_refuses(self):
+        self.use_node()
+        self.node.logctl("cluster", "limits", "--group-bytes=4MiB")
+        self.node.logctl("topics", "create", "wide", "--partitions=1000")
+        with self.assertRaisesRegex(Refused, "the queues of this team would take"):
+            for number in range(10):
+                HTTPQueue(self.node, f"queue-{number}").create("wide")
+        rows = map(json.loads, self.node.logctl("cluster", "limits", "--format=json").splitlines())
+        tables = {row["table"]: row for row in rows}
+        self.assertEqual(tables["queues"]["limit"], 4 << 20)
+        self.assertGreater(tables["queues"]["used"], 3 << 20)
+        self.assertRegex(self.node.logctl("cluster", "limits").decode(), r"\nqueues .* [89]\d%\n")
 
     def test_a_purge_leaves_running_jobs_and_the_list_names_them(self):
         self.use_node()

@@ -268,6 +268,9 @@ def test_a_log_of_release_0_5_and_its_archive_keep_their_records_in_version_6(tm
         server.logctl("cluster resume")
         server.logctl("cluster upgrade --yes")
         assert json.loads(server.logctl("cluster status --format json"))["cluster_version"] == 6
+        for period in PERIODS:
+            # In 0.5.0, this deleted the letters and their jobs.
+            server.settle(f"{period}-notify", server.take(f"{period}-notify", len(DEAD)).values())
         server.logctl("log merge")
         expect_kept(server)
         for codec in CODECS:

@@ -47,7 +47,8 @@ package enum TransactionRefusal: Error, Hashable, Sendable, CustomStringConverti
     case .timeout(let milliseconds):
       "transaction.timeout.ms is \(milliseconds); use 1 to \(TransactionPlanner.timeouts.upperBound)"
     case .tooLarge: "the transaction has more partitions or offsets than one entry of the log can hold; split it"
-    case .full: "the limit on transactional IDs or group offsets is reached; use fewer, or delete unused groups"
+    case .full:
+      "the limit on transactional IDs or group offsets is reached; use fewer, delete unused groups, or see 'logctl cluster limits'"
     case .spelledOtherwise:
       "another transactional ID differs from this one only in its Unicode normalization: use that spelling, or another ID"
     }

@@ -1,39 +1,68 @@
 import LogFormat
 import NIOCore
-import ReplicaInterface
-package import ReplicatedState
+import RegistryCore
+package import ReplicaInterface
+import ReplicatedState
 
-/// Shows how full the tables of producers, groups and transactions are, and changes their limits. The caller checks access first.
+/// Shows how full the tables and the teams' shares of them are, and changes the limits. The caller checks access first.
 package final class TableLimits: Sendable {
-  /// The pairs in `used` are those that are active: idle ones stay in the table until their space is needed.
-  package typealias Completion = (Result<(used: StateLimits, limits: StateLimits), BrokerError>) -> Void
+  /// The pairs of producers are those that are active: idle ones stay in the table until their space is needed.
+  package typealias Completion = (Result<[TableUse], BrokerError>) -> Void
 
+  /// Teams can be as many as topics, so each table shows only its fullest shares.
+  private static let shownShares = 3
+
+  private let queues: Queues
   private let catalog: Catalog
   /// The limits that were proposed last, until that proposal is answered. A change starts from them, so that it does
   /// not undo the proposal.
   private let inFlight: NIOLoopBoundBox<StateLimits?>
 
-  init(catalog: Catalog) {
-    self.catalog = catalog
+  init(queues: Queues) {
+    self.queues = queues
+    catalog = queues.catalog
     inFlight = .makeEmptyBox(eventLoop: catalog.log.environment.eventLoop)
   }
 
   private var log: any ReplicatedLog { catalog.log }
 
   package func show(_ completion: @escaping Completion) {
-    catalog.confirmEnd { [log] unconfirmed in
-      guard unconfirmed == nil, let producers = log.producers, let groups = log.groups,
-        let transactions = log.transactions
-      else { return completion(.failure(unconfirmed ?? .unconfirmed(.noLeader))) }
-      let (limits, now) = (log.limits, log.environment.time)
-      let (groupBytes, transactionBytes) = (groups.byteCount, transactions.byteCount)
+    catalog.confirmEnd { [self] unconfirmed in
+      guard unconfirmed == nil, let producers = log.producers, let budget = log.stateBudget else {
+        return completion(.failure(unconfirmed ?? .unconfirmed(.noLeader)))
+      }
+      let others = otherUses(within: budget)
+      let now = log.environment.time
       // It looks at every pair.
       log.environment.runBlocking { producers.protectedPairs(at: now).count }.assumeIsolated().whenComplete { pairs in
         guard let pairs = try? pairs.get() else { return completion(.failure(.unconfirmed(.shuttingDown))) }
-        let used = StateLimits(producerPairs: pairs, groupBytes: groupBytes, transactionBytes: transactionBytes)
-        completion(.success((used, limits)))
+        var tables = BoundedTable.allCases.map { table in
+          var use = budget.use(of: table)
+          if table == .producers { use.used = pairs }
+          return use
+        }
+        tables += others.filter { $0.team == nil }
+        let shares = Dictionary(grouping: others.filter { $0.team != nil }, by: \.table)
+        for table in tables.map(\.table) {
+          let fullest = shares[table, default: []].sorted {
+            ($1.fullness, $0.team ?? "") < ($0.fullness, $1.team ?? "")
+          }
+          tables += fullest.prefix(Self.shownShares)
+        }
+        completion(.success(tables))
       }
     }
+  }
+
+  /// Returns the teams' shares, and the leader's memory for the members of groups.
+  private func otherUses(within budget: StateBudget) -> [TableUse] {
+    let schemas = log.committed(SchemaTable.self) ?? SchemaTable()
+    let ofSchemas = schemas.bytesByTeam.filter { !$0.key.isEmpty }.map { team, bytes in
+      let share = schemas.shareBytes(of: team, within: budget.limit(of: .schemas))
+      return TableUse(BoundedTable.schemas.rawValue, team: team, used: bytes, limit: share)
+    }
+    return log.producerShares + queues.groups.coordinator.quota.uses + (queues.coordinator?.quota.uses ?? [])
+      + ofSchemas
   }
 
   /// Changes the limits. A nil argument leaves its limit unchanged.

@@ -1,0 +1,43 @@
+"""A leader admits only what the voter with the least memory can hold."""
+
+import json
+
+from cluster import eventually
+from kafka_support import HOSTS, logctl
+from test_mishaps import Case
+
+# The node sees a limit of 256 MiB in both versions of cgroups, which nothing enforces.
+SMALL_CGROUP = """
+mount -t tmpfs none /sys/fs/cgroup
+mkdir /sys/fs/cgroup/memory
+echo 268435456 | tee /sys/fs/cgroup/memory.max > /sys/fs/cgroup/memory/memory.limit_in_bytes
+exec "$@"
+"""
+
+
+def tables():
+    return {row["table"]: row for row in map(json.loads, logctl("cluster", "limits", "--format=json").splitlines())}
+
+
+class Memory(Case):
+    def restart(self, node, command):
+        node.stop()
+        node.command = command
+        node.start()
+        node.await_ready()
+
+    def test_the_smallest_voter_limits_the_tables_until_it_gets_more_memory(self):
+        leader, _, small = self.form()
+        usual = small.command
+        self.restart(small, ["unshare", "--mount", "sh", "-ec", SMALL_CGROUP, "sh", *usual])
+        eventually("the leader knows", lambda: tables()["partitions"].get("memory_limit", 65_536) < 60_000, every=0.2)
+        for number in range(5):
+            logctl("topics", "create", f"wide-{number}", "--partitions=10000")
+        create = "topics", "create", "last", "--partitions=10000", f"--addr={HOSTS[0]}:8400"
+        self.assertIn("c has only 256 MiB; give the voters more memory", self.attempt(*create).stderr)
+        eventually("the status warns", lambda: "is left for partitions" in logctl("cluster", "status"), every=0.2)
+        self.assertLess(leader.metric('proglog_table_limit{table="partitions"}'), 60_000)
+        leader.await_output("tables are running out of memory")
+
+        self.restart(small, usual)
+        eventually("the topic fits", lambda: self.attempt(*create).returncode == 0, every=0.2)
