@@ -43,6 +43,13 @@ struct QueueNotesTests {
     #expect(skips == offsets(0..<end))
   }
 
+  @Test func aLetterForAnImpossibleOffsetKeepsNothing() {
+    var open = OpenLetters()
+    open.update(sources: [letters: OffsetSet(offsets(0..<1))], partitions: [jobs])
+    open.add(letter: Offset(0), in: letters, job: Offset(.max - 1), in: jobs)
+    #expect(open.jobs(in: jobs).isEmpty)
+  }
+
   @Test func theFirstJobWithAnOpenLetterFollowsRedrivesTrimsAndResets() {
     let jobOfLetter: [UInt64] = [7, 3, 9, 5]
     let steps: [(redriven: UInt64, jobStart: UInt64, floor: UInt64, reads: Int)] = [

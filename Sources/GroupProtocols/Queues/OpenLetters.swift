@@ -34,7 +34,7 @@ package struct OpenLetters: Sendable {
 
   package mutating func add(letter: Offset, in source: PartitionNumber, job: Offset, in number: PartitionNumber) {
     // A client can write a letter with any offset.
-    guard sources[source]?.contains(letter) == true, job < Offset(.max) else { return }
+    guard sources[source]?.contains(letter) == true, job.rawValue < Int64.max else { return }
     jobs[number]?.insert(Range(only: job))
   }
 
