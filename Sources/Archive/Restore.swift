@@ -211,6 +211,11 @@ package struct Restore: Sendable {
     try await settle(log, keeper, &fileFaults)
     outcome.faults += faults.filter { $0.damage != nil }.map(\.description)
     outcome.unchained = chain.unchained
+    if merges.hasOwnFiles {
+      store.note(
+        "a merge gave other bytes than the cluster's, as another version of a codec does, so later ones were not compared"
+      )
+    }
   }
 
   private func fetch(_ pieces: ArraySlice<ArchiveIndex.Piece>) async throws -> [Result<[RecordBatch], ObjectFault>] {

@@ -90,6 +90,19 @@ import Testing
     #expect(try log.offsets(in: 1) == Array(510..<1010))
   }
 
+  @Test func `Before version 6, runs that would grow hold up no later ones`() throws {
+    let log = try makeChangelog(version: .version5)
+    var written: UInt64 = 0
+    for batch in 0..<100 { written += UInt64(try write(Array(batch * 50..<batch * 50 + 50), .zstd, to: log)) }
+    try log.seal()
+    log.limits.segmentBytes = written / 4
+    for _ in 0..<10 {
+      for _ in 0..<20 { try write((0..<100).map { $0 * 50 }, .zstd, to: log) }
+      try log.seal()
+    }
+    #expect(try log.plan().liveBytes < 2 * written)
+  }
+
   @Test(arguments: [(["segment.ms": "100"], [2]), ([:], [0, 1, 2])] as [([String: String], [UInt64])])
   func `A short time for segments makes compaction visible`(written: [String: String], expected: [UInt64]) throws {
     let log = try makeChangelog(version: .version5, written: written)
@@ -97,6 +110,16 @@ import Testing
     log.now = log.now.advanced(by: .seconds(1))
     try log.settle()
     #expect(try log.offsets(in: 1) == expected)
+  }
+
+  @Test func `A short time for segments does not rewrite much of other topics`() throws {
+    var settings = TopicSettings()
+    settings.cleanup = .compact
+    settings.written = ["segment.ms": "100"]
+    let log = try makeLog([settings, TopicSettings()], version: .version5)
+    try log.write(to: 1)
+    try log.write(to: 2, bytes: 33 << 20)
+    #expect(try log.plan().entries.compactMap(\.mergeChange).isEmpty)
   }
 
   @Test func `The cluster's limit in bytes removes the oldest records, and none with less than the limit after it`()
@@ -134,7 +157,7 @@ import Testing
       entries: LogIndex(1)..<log.log.flushedEnd.nextIndex, appendTimes: log.now...log.now, now: log.now,
       fileBytes: 1 << 20, maximumKeys: 1)
     job.method = .keptCodecs
-    job.finishedJobs = [Self.first: [Offset(0)..<Offset(1), Offset(3)..<Offset(9), Offset(10)..<Offset(13)]]
+    job.finishedJobs = [Self.first: OffsetSet([Offset(0)..<Offset(1), Offset(3)..<Offset(9), Offset(10)..<Offset(13)])]
     try log.append([.mergeChange(.begin(job), timestamp: log.now)])
     #expect(log.manifest.pending?.job == job && log.log.derivedState.pendingMergeLosesJobs)
     let keeper = FileKeeper(log.log)

@@ -268,6 +268,26 @@ import Testing
     #expect(actions == [atOnce, atOnce, later])
   }
 
+  @Test("members with another codec get time to copy the leader's result, from when they have their own")
+  mutating func otherCodecs() throws {
+    var job = MergeJob(
+      entries: TopicTable().neededFrom..<Self.point, appendTimes: Self.time...Self.time, now: Self.time, fileBytes: 1,
+      maximumKeys: 1)
+    job.method = .keptCodecs
+    job.compactions[PartitionNumber(1)] = .init(end: Offset(1), tombstoneEnd: Offset(0))
+    func observe(_ others: FileReport.Outcome?) throws -> MergeLeader.Observation {
+      var observation = try observeMerge([.made([]), others, others])
+      observation.committed.state.manifest.point?.job = job
+      observation.lastResult = []
+      return observation
+    }
+    let (working, differing) = try (observe(nil), observe(.made([Self.file])))
+    let actions = [
+      decide(working), decide(differing, after: 100), decide(differing, after: 129), decide(differing, after: 130),
+    ]
+    #expect(actions == [[], [], [], ["finish"]])
+  }
+
   @Test("a member that accepts no entries holds up no merge, and its space does not count")
   mutating func refusingMember() throws {
     var (merging, idle) = (try observeMerge([.made([]), .failed(""), nil]), try observe())

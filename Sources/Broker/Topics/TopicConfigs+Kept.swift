@@ -91,7 +91,7 @@ extension TopicConfigs {
     switch name {
     case Name.largestBatch: "Applies up to the cluster's limit of \(largestBatch) bytes."
     case TopicSettings.segmentTimeName:
-      "A compacted partition of up to 8 MiB is compacted after this time. It has no other effect."
+      "A small compacted partition in a quiet cluster is compacted after this time. It has no other effect."
     case Name.minimumInSync: "Without effect: every write waits for a quorum of the voters."
     default: hasEffect(name) ? nil : "Without effect: ProgLog only keeps the value."
     }

@@ -17,6 +17,8 @@ package struct DiskSpace: Hashable, Sendable {
   private static let leastRequiredBytes: UInt64 = 8 << 20
   /// A small disk keeps no more than a quarter free.
   private static let requiredShare: UInt64 = 4
+  /// Erasing a small topic must not depend on how full a large disk is.
+  private static let negligibleShare: UInt64 = 256
   /// A merge stops below this: it is more than it writes between two checks.
   package static let leastFreeBytes: UInt64 = 2 << 20
   /// ``leastFreeBytes``, the log's own reserve, and an index.
@@ -62,9 +64,11 @@ package struct DiskSpace: Hashable, Sendable {
   /// The number of bytes that one merge may write. Producers go on writing meanwhile.
   package var mergeBytes: UInt64 { freeBytes - min(freeBytes / 8, segmentBytes) }
 
-  /// The number of bytes that a merge may add to the disk for good. Space stays ample then, and a quarter stays free.
+  /// The number of bytes that a merge may add to the disk for good: what leaves space ample and a quarter of the disk free,
+  /// or else too little to matter.
   package var spareBytes: UInt64 {
-    freeBytes - min(freeBytes, max(requiredBytes + requiredBytes / 2, totalBytes / Self.requiredShare))
+    let keptFree = max(requiredBytes + requiredBytes / 2, totalBytes / Self.requiredShare)
+    return max(freeBytes - min(freeBytes, keptFree), freeBytes / Self.negligibleShare)
   }
 
   /// The size of a ``MergeReserve`` with which one segment can be merged, or a file of which a quarter can go; 0 if the disk is too

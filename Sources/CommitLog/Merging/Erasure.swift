@@ -13,7 +13,7 @@ package struct Erasure: Sendable {
     /// As of `index`. Compaction is to reach these ends.
     var topics: TopicTable
     /// The jobs that were finished by then.
-    var finishedJobs: [PartitionNumber: [Range<Offset>]] = [:]
+    var finishedJobs: [PartitionNumber: OffsetSet] = [:]
     /// Entries before this are merged in any case: another member has them in one segment with removed records.
     var forcedBefore = LogIndex(0)
     var waitsForReaders = true

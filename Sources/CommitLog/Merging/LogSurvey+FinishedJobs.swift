@@ -13,8 +13,8 @@ extension LogSurvey {
 
   /// The offsets of a run's records, without transaction markers, and those of them that can go.
   struct Jobs {
-    var present: [Range<Offset>]
-    var finished: [Range<Offset>]
+    var present: OffsetSet
+    var finished: OffsetSet
 
     /// An estimate, which takes the records to be of one size. It is never 0 for a finished job.
     func finishedBytes(of run: Run) -> UInt64 {
@@ -36,7 +36,7 @@ extension LogSurvey {
         else { continue }
         let id = RunID(file: file.file, partition: live.partition, end: live.offsets.upperBound)
         recordsOfRuns[id] = known[id]
-        guard known[id] == nil, ![live.offsets].intersection(removable).isEmpty else { continue }
+        guard known[id] == nil, !removable.clamped(to: live.offsets).isEmpty else { continue }
         if read < Self.budgetBytes {
           read += stored.run.bytes
           // Damage is noted by the read, and repaired elsewhere.
@@ -50,28 +50,28 @@ extension LogSurvey {
   /// Returns nil if the run has no finished job, or has not been read.
   func jobs(in run: Run, of source: PartitionHistory.Source) -> Jobs? {
     guard let removable = removableJobs[run.partition] else { return nil }
-    var present = [run.offsets]
+    var present = OffsetSet(run.offsets)
     if case .file(let index) = source {
       let id = RunID(file: files[index].file, partition: run.partition, end: run.offsets.upperBound)
-      present = present.intersection(recordsOfRuns[id] ?? [])
+      present = present.intersection(recordsOfRuns[id] ?? OffsetSet())
     }
     let finished = present.intersection(removable)
     return finished.isEmpty ? nil : Jobs(present: present, finished: finished)
   }
 
-  private static func offsetsOfRecords(in run: StoredRun, of file: MergedFile, _ log: Log) throws -> [Range<Offset>] {
-    var offsets: [Range<Offset>] = []
+  private static func offsetsOfRecords(in run: StoredRun, of file: MergedFile, _ log: Log) throws -> OffsetSet {
+    var offsets = OffsetSet()
     for block in try log.merged.reading(file, { (reader) throws(LogError) in try reader.blocks(of: run) }) {
       let batches = try log.merged.reading(file) { (reader) throws(LogError) in
         try reader.batches(in: block, of: run.run.partition)
       }
       for case .topic(let batch) in batches.map(\.contents) where !batch.isControl && batch.count > 0 {
         guard batch.hasHoles else {
-          offsets.extend(by: batch.baseOffset..<batch.nextOffset)
+          offsets.insert(batch.baseOffset..<batch.nextOffset)
           continue
         }
         try batch.recordPayload().forEachRecord { frame, _ in
-          offsets.extend(by: Range(only: batch.baseOffset.advanced(by: frame.offsetDelta)))
+          offsets.insert(Range(only: batch.baseOffset.advanced(by: frame.offsetDelta)))
         }
       }
     }

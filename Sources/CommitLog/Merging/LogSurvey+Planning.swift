@@ -2,9 +2,9 @@ package import LogFormat
 import ReplicatedState
 
 extension LogSurvey {
-  /// A merge that has lost a compaction may not be worth it any more, so it is planned again. That happens only once,
-  /// because each trial may find another partition that grows.
-  private static let plansPerRound = 2
+  /// A merge that has lost a compaction may not be worth it any more, so it is planned again. Further attempts wait for the
+  /// next round, because each trial may find more runs that grow.
+  private static let trialsPerRound = 2
 
   /// Runs the planner on a survey that is up to date, and reads what the directories of files do not tell it. It blocks on
   /// the disk.
@@ -16,10 +16,12 @@ extension LogSurvey {
   ) throws -> MergePlanner.Plan {
     findStartsByClusterSize(limit: limits.retention.maximumBytes, in: keeper.log)
     findFinishedJobs(in: keeper.log)
+    postponements = postponements.filter { state.topics.contains($0.key) }
+    leastSegmentTime = UInt64(limits.interval / .milliseconds(1))
     var plan = MergePlanner(self, limits, now: now).plan
     var postponed: [PartitionNumber] = []
-    for attempt in 1...Self.plansPerRound {
-      guard case .begin(var job)? = plan.entries.last?.mergeChange, job.method == .uncompressedRemainders,
+    for attempt in 1...Self.trialsPerRound {
+      guard case .begin(let job)? = plan.entries.last?.mergeChange, job.method == .uncompressedRemainders,
         job.removesRecords
       else { break }
       plan.entries.removeLast()
@@ -33,16 +35,16 @@ extension LogSurvey {
         break
       }
       let found = expansion.postponements(in: job, due: plan.dueCompactions, limits)
-      for number in job.compactions.keys { postponements[number] = found[number] }
+      for (number, offsets) in expansion.offsets { postponements[number]?.remove(offsets) }
+      for (number, postponement) in found { postponements[number, default: []].append(postponement) }
       postponed += found.keys
-      guard !found.isEmpty, attempt < Self.plansPerRound else {
-        for number in found.keys { job.compactions[number] = nil }
+      if found.isEmpty {
         plan.entries.append(.mergeChange(.begin(job), timestamp: now))
         break
       }
-      plan = MergePlanner(self, limits, now: now).plan
+      if attempt < Self.trialsPerRound { plan = MergePlanner(self, limits, now: now).plan }
     }
-    plan.postponedTopics = state.topics.names(of: postponed).map(\.topic.rawValue)
+    plan.postponedTopics = state.topics.names(of: Set(postponed)).map(\.topic.rawValue)
     return plan
   }
 }

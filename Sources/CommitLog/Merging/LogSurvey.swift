@@ -70,11 +70,13 @@ package struct LogSurvey: Sendable {
   /// For partitions that are far over their limit in bytes, the offset from which just that many remain.
   var startsBySize: [PartitionNumber: Offset] = [:]
   var cut: Cut?
-  var removableJobs: [PartitionNumber: [Range<Offset>]] = [:]
+  var removableJobs: [PartitionNumber: OffsetSet] = [:]
   /// The offsets of the records in those runs of merged files that may have such jobs.
-  var recordsOfRuns: [RunID: [Range<Offset>]] = [:]
+  var recordsOfRuns: [RunID: OffsetSet] = [:]
   var hasUnreadJobs = false
-  var postponements: [PartitionNumber: Postponement] = [:]
+  var postponements: [PartitionNumber: [Postponement]] = [:]
+  /// No `segment.ms` counts as shorter, in milliseconds, so that it ends at most one segment in each round.
+  var leastSegmentTime: UInt64 = 0
 
   package init() {}
 

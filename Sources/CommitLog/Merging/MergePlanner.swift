@@ -8,6 +8,8 @@ package struct MergePlanner {
   package struct Limits: Equatable, Sendable {
     package var retention: RetentionPolicy
     package var segmentBytes: UInt64
+    /// The usual time between two plans.
+    package var interval = Duration.zero
     /// The number of bytes that a merge may write, set by the fullest disk in the quorum with the most free space.
     package var spaceBytes = UInt64.max
     /// The part of that which may stay in use afterwards.
@@ -111,8 +113,10 @@ package struct MergePlanner {
     var live: UInt64 = 0
     /// The part of `live` that compaction should process, and that finished jobs take.
     var dirty: UInt64 = 0
-    var finishedJobs: [(partition: PartitionNumber, offsets: [Range<Offset>])] = []
+    var finishedJobs: [(partition: PartitionNumber, offsets: OffsetSet)] = []
     var partitions: [PartitionNumber] = []
+    /// Those of them that a merge would compact.
+    var compacted: [PartitionNumber] = []
     /// A topic's settings ask for compaction by now, whatever it costs.
     var isOverdue = false
     /// The number of live offsets in the runs that have records. Unlike bytes, they tell exactly whether a start has
@@ -285,16 +289,20 @@ package struct MergePlanner {
       history.need(of: $0.run, in: $0.source, for: compaction, erasedBefore: erasedBefore, now: now)
     }
     let isDue = needs.contains { $0.isOverdue || $0.needsErasing }
-    if limits.skipped.contains(.compaction(number))
-      || survey.postponements[number]?.holds(for: history, before: compaction.end, isDue: isDue, limits) == true
-    {
-      hasBlockedCompaction = hasBlockedCompaction || isDue
-      if needs.contains(where: \.needsErasing) { unerasable[number] = history.bytes }
-      return
-    }
+    let waiting =
+      limits.skipped.contains(.compaction(number))
+      ? OffsetSet(Offset(0)..<Offset(.max))
+      : survey.postponements[number, default: []]
+        .filter { $0.holds(for: history, before: compaction.end, isDue: isDue, limits) }.offsets
     compactions[number] = compaction
     if isDue { dueCompactions.insert(number) }
     for ((run, source), need) in zip(history.runs, needs) {
+      guard waiting.isEmpty || !waiting.contains(run.offsets) else {
+        hasBlockedCompaction = hasBlockedCompaction || need.isOverdue || need.needsErasing
+        if need.needsErasing { unerasable[number, default: 0] += run.bytes }
+        continue
+      }
+      tallies[source]?.compacted.append(number)
       if need.isWorthwhile { tallies[source]?.dirty += run.bytes }
       if need.isOverdue { tallies[source]?.isOverdue = true }
       if need.needsErasing { tallies[source]?.needsErasing = true }
@@ -553,13 +561,11 @@ package struct MergePlanner {
       }
       written += bytes
       if taken.contains(where: \.followsSetBack) { job.keepRunsApart() }
-      for number in taken.lazy.flatMap(\.partitions) { job.compactions[number] = compactions[number] }
+      for number in taken.lazy.flatMap(\.compacted) { job.compactions[number] = compactions[number] }
       for (number, offsets) in taken.lazy.flatMap(\.finishedJobs) where rangeCount < MergeJob.maximumJobRanges {
-        let fitting = offsets.prefix(MergeJob.maximumJobRanges - rangeCount)
+        let fitting = offsets.ranges.prefix(MergeJob.maximumJobRanges - rangeCount)
         rangeCount += fitting.count
-        // Files are taken in the order of their making, which need not be that of their offsets.
-        let place = job.finishedJobs[number]?.sortedIndex { $0.upperBound <= offsets[0].lowerBound } ?? 0
-        job.finishedJobs[number, default: []].insert(contentsOf: fitting, at: place)
+        for range in fitting { job.finishedJobs[number, default: OffsetSet()].insert(range) }
       }
       return true
     }

@@ -67,6 +67,7 @@ struct Merger {
       let number = inputs[0].run.partition
       expansion.inputBytes = inputs.reduce(expansion.inputBytes) { $0 + $1.bytes }
       guard point.job.compactions[number] != nil else { continue }
+      expansion.offsets[number] = OffsetSet(inputs.map(\.run.offsets))
       var before: UInt64 = 0
       var isCompressed = false
       for input in inputs {
@@ -160,17 +161,17 @@ struct Merger {
   }
 
   /// Markers stay, and the remaining records stay in their transactions. Returns nil if nothing is left.
-  private func removing(_ finished: [Range<Offset>], from merged: MergedBatch, start: Offset) throws -> MergedBatch? {
+  private func removing(_ finished: OffsetSet, from merged: MergedBatch, start: Offset) throws -> MergedBatch? {
     guard case .topic(let batch) = merged.contents, !batch.isControl else { return merged }
     let live = merged.offsets.clamped(to: start..<Offset(.max))
-    let gone = [live].intersection(finished)
+    let gone = finished.clamped(to: live)
     guard !gone.isEmpty else { return merged }
-    guard gone != [live] else { return nil }
+    guard !gone.contains(live) else { return nil }
     let records = try batch.recordPayload()
     var kept: [TopicRecordFrame] = []
     records.forEachRecord { frame, _ in
       let offset = batch.baseOffset.advanced(by: frame.offsetDelta)
-      if offset >= start, !gone.contains(offset: offset) { kept.append(frame) }
+      if offset >= start, !gone.contains(offset) { kept.append(frame) }
     }
     guard kept.count < batch.count else { return merged }
     return try batch.keeping(kept, of: records, level: log.configuration.compressionLevel).map {

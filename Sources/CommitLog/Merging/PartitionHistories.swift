@@ -9,6 +9,10 @@ struct PartitionHistories: Sequence, IteratorProtocol {
   /// Kafka's default for `segment.bytes`.
   private static let kafkaSegmentBytes: UInt64 = 1 << 30
 
+  /// A partition is compacted at each `segment.ms` only up to this size, and only while that writes no more than this again.
+  private static let smallPartitionBytes: UInt64 = 1 << 20
+  private static let cheapMergeBytes: UInt64 = 32 << 20
+
   private let survey: LogSurvey
   /// Those that are yet to come, without their runs.
   private var rest: ArraySlice<(key: PartitionNumber, value: PartitionHistory)>
@@ -67,6 +71,18 @@ struct PartitionHistories: Sequence, IteratorProtocol {
         history.append(segment.run(of: share), in: survey.source(ofSegment: index), datedBy: survey.ages, isSound: true)
       }
     }
+    history.segmentMilliseconds = segmentTime(of: history)
     return (number, history)
+  }
+
+  /// Kafka compacts a segment once `segment.ms` has ended it, and tutorials and tests rely on that. Here all topics share
+  /// the segments, and a merge takes them from the front.
+  private func segmentTime(of history: PartitionHistory) -> UInt64? {
+    guard history.settings.needsKeys, history.bytes <= Self.smallPartitionBytes,
+      let time = history.settings.written[TopicSettings.segmentTimeName].flatMap({ UInt64($0) })
+    else { return nil }
+    var bytes = survey.segments.reduce(0) { $0 + $1.bytes }
+    for case .file(let index) in Set(history.runs.map(\.source)) { bytes += survey.files[index].file.bytes }
+    return bytes <= Self.cheapMergeBytes ? Swift.max(time, survey.leastSegmentTime) : nil
   }
 }

@@ -22,11 +22,10 @@ struct PartitionHistory {
     var needsErasing = false
   }
 
-  /// Up to this size, compacting a partition at each `segment.ms` costs next to nothing.
-  private static let smallBytes: UInt64 = 8 << 20
-
   let settings: TopicSettings
   let start: Offset
+  /// The topic's `segment.ms`, if it applies.
+  var segmentMilliseconds: UInt64?
   /// In the order of their offsets. Their times are dates by ``Ages``, and not their timestamps.
   private(set) var runs: [(run: Run, source: Source)] = []
   /// The bytes before each run, and of all.
@@ -199,13 +198,9 @@ struct PartitionHistory {
   }
 
   /// Records appended before this must not wait for compaction any longer.
-  ///
-  /// Kafka compacts a segment once `segment.ms` has ended it, and tutorials and tests rely on that.
   private func compactionDeadline(now: Timestamp) -> Timestamp {
     let lag = settings.maximumLagMilliseconds ?? TopicSettings.defaultMaximumLagMilliseconds
-    let segmentTime =
-      bytes <= Self.smallBytes ? settings.written[TopicSettings.segmentTimeName].flatMap { UInt64($0) } : nil
-    return now.earlier(milliseconds: min(lag, segmentTime ?? lag))
+    return now.earlier(milliseconds: min(lag, segmentMilliseconds ?? lag))
   }
 
   /// Tombstones that were marked by then have stayed long enough.

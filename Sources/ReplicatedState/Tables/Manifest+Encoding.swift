@@ -50,11 +50,7 @@ extension MergeJob {
       $0.writeMultipleIntegers($1.end.rawValue, $1.tombstoneEnd.rawValue, endianness: .little)
     }
     guard method == .keptCodecs else { return }
-    buffer.writeByPartition(finishedJobs) { buffer, ranges in
-      buffer.writeList(ranges) {
-        $0.writeMultipleIntegers($1.lowerBound.rawValue, $1.upperBound.rawValue, endianness: .little)
-      }
-    }
+    buffer.writeByPartition(finishedJobs) { $0.writeOffsetSet($1) }
   }
 
   fileprivate init(from buffer: inout ByteBuffer) throws(TopicFormatError) {
@@ -72,18 +68,7 @@ extension MergeJob {
     }
     self.method = method
     guard method == .keptCodecs else { return }
-    finishedJobs = try buffer.readByPartition { (buffer) throws(TopicFormatError) in
-      var ranges: [Range<Offset>] = []
-      for _ in try buffer.readCount() {
-        let start: Offset = try buffer.readOrdinal()
-        let end: Offset = try buffer.readOrdinal()
-        guard ranges.last?.upperBound ?? start <= start, start < end else {
-          throw .invalid("the finished jobs of a merge are not in order")
-        }
-        ranges.append(start..<end)
-      }
-      return ranges
-    }
+    finishedJobs = try buffer.readByPartition { (buffer) throws(TopicFormatError) in try buffer.readOffsetSet() }
   }
 }
 

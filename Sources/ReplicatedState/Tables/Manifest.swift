@@ -214,8 +214,8 @@ package struct MergeJob: Hashable, Sendable {
   package var appendTimes: ClosedRange<Timestamp>
   package var files: [MergedFile]
   package var compactions: [PartitionNumber: Compaction]
-  /// The records at these offsets go, but for transaction markers. Each partition's ranges ascend.
-  package var finishedJobs: [PartitionNumber: [Range<Offset>]] = [:]
+  /// The records at these offsets go, but for transaction markers.
+  package var finishedJobs: [PartitionNumber: OffsetSet] = [:]
   package var now: Timestamp
   /// A file is ended when it has this many bytes.
   package var fileBytes: UInt64

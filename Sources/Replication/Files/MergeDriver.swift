@@ -117,6 +117,7 @@ struct MergeDriver {
     observation.retention = status.knowsHold ? status.retention : nil
     observation.deletion = view.members.safest(with: files.deletion)
     (observation.lastMerge, observation.lackingFiles) = (lastMerge, log.merged.lacking)
+    if case .made(let made) = files.keeper.report.outcome { observation.lastResult = made }
     (observation.rewrite, observation.lacksArchive) = (files.keeper.rewrite, files.lacksArchive)
     observation.needsFewerRuns = view.needsFewerRuns
     observation.startAfterGap = log.startAfterGap(by: view.committed.state)

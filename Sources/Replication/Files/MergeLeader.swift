@@ -59,8 +59,11 @@ package struct MergeLeader: Sendable {
     package var retention: RetentionStatus?
     /// The safest of the voters' settings, which replace the leader's own.
     package var deletion: DeletionSettings?
-    /// The leader's own: the last merge that it has carried out, and the merged files that it lacks.
+    /// The last merge that the leader has carried out.
     package var lastMerge = LogIndex(0)
+    /// The files of that merge, unless it has failed.
+    package var lastResult: [MergedFile]?
+    /// The merged files that the leader lacks.
     package var lackingFiles: [MergedFile] = []
     /// The leader's result of its last merge, if no other member carries that one out.
     package var rewrite: FileKeeper.Rewrite?
@@ -123,8 +126,8 @@ package struct MergeLeader: Sendable {
   private var erasure: Erasure?
   /// Unless the ``Trigger`` changes before.
   package private(set) var nextRound = NIODeadline.distantPast
-  /// Since when this node has had the result of the pending merge.
-  private var done: (point: LogIndex, since: NIODeadline)?
+  /// Since when this node has had the result of the pending merge, and since when the others' results have differed.
+  private var done: (point: LogIndex, since: NIODeadline, differsSince: NIODeadline?)?
   private var failures: FailedMerges
 
   package init(_ settings: Settings) {
@@ -223,7 +226,7 @@ package struct MergeLeader: Sendable {
     _ point: MergePoint, by reports: [FileReport], _ observation: Observation, time: Timestamp, at now: NIODeadline
   ) -> [Action] {
     guard observation.lastMerge == point.index else { return [] }
-    if done?.point != point.index { done = (point.index, now) }
+    if done?.point != point.index { done = (point.index, now, nil) }
     let waited = now - (done?.since ?? now)
     nextRound = now + min(.nanoseconds(waited.nanoseconds / 2), Self.busyInterval)
     if let rewrite = observation.rewrite, rewrite.point == point.index {
@@ -237,12 +240,16 @@ package struct MergeLeader: Sendable {
       on: reports, quorum: isRepair ? observation.repairQuorum : observation.members.quorum,
       waitsForAll: waited < Self.slowMemberTimeout)
     guard let verdict else { return [] }
-    guard verdict == .abandon else { return [.conclude(verdict)] }
-    if point.job.compresses, let bytes = observation.bytesToCopy(of: point, by: reports),
-      waited < Self.copyTimeout + .seconds(Int64(bytes >> 20))
+    if point.job.compresses, let own = observation.lastResult, verdict != .finish(point: point.index, own),
+      reports.count(where: { $0.hasMade(point) }) >= observation.members.quorum
     {
-      return []
+      // The others copy this node's files. With theirs it would lack files, and have to hand over.
+      let since = done?.differsSince ?? now
+      done?.differsSince = since
+      let mebibytes = own.reduce(0) { $0 + $1.bytes } >> 20
+      guard now - since >= Self.copyTimeout + .seconds(Int64(mebibytes)) else { return [] }
     }
+    guard verdict == .abandon else { return [.conclude(verdict)] }
     failures.note(point.job, stored: observation.committed.state.manifest.stored, at: now)
     return [.reportDisagreement(point.index), .conclude(verdict)]
   }
@@ -258,6 +265,7 @@ package struct MergeLeader: Sendable {
       limits.undeleteWindow = deletion.undeleteWindow
     }
     limits.spaceBytes = space.mergeBytes
+    limits.interval = settings.interval
     limits.spareBytes = space.spareBytes
     failures.restrict(&limits, at: now)
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
@@ -290,7 +298,9 @@ package struct MergeLeader: Sendable {
     if plan.entries.contains(where: { if case .delete? = $0.topicChange { true } else { false } }) { pause = .zero }
     // A survey has only the oldest stored runs, and knows what new starts free of them only afterwards.
     let movesStoredStarts = !plan.entries.isEmpty && !request.observation.committed.state.manifest.stored.isEmpty
-    if isHeldBack || movesStoredStarts || request.isUnsettled || (isSweeping && !request.limits.isHeld) {
+    if isHeldBack || movesStoredStarts || !plan.postponedTopics.isEmpty || request.isUnsettled
+      || (isSweeping && !request.limits.isHeld)
+    {
       pause = min(pause, Duration(Self.busyInterval))
     } else if !isSweeping, let next = erasure?.nextStart {
       pause = min(pause, .microseconds(next.microseconds) - .microseconds(request.time.microseconds))
@@ -312,14 +322,9 @@ package struct MergeLeader: Sendable {
   }
 }
 
-extension MergeLeader.Observation {
-  /// Returns the size of the largest result, if a quorum has made one and so could agree by copying.
-  fileprivate func bytesToCopy(of point: MergePoint, by reports: [FileReport]) -> UInt64? {
-    var sizes: [UInt64] = []
-    for report in reports where report.point == point.index {
-      if case .made(let files) = report.outcome { sizes.append(files.reduce(0) { $0 + $1.bytes }) }
-    }
-    return sizes.count >= members.quorum ? sizes.max() : nil
+extension FileReport {
+  fileprivate func hasMade(_ merge: MergePoint) -> Bool {
+    if case .made = outcome { point == merge.index } else { false }
   }
 }
 

@@ -79,15 +79,26 @@ extension DerivedState {
     return found
   }
 
-  /// The offsets whose records a merge may remove as finished jobs, wherever they lie. The ranges of a partition ascend,
-  /// do not touch, and end after its start. They may cover markers and records that are gone already.
-  package var removableJobs: [PartitionNumber: [Range<Offset>]] {
+  /// The offsets whose records a merge may remove as finished jobs, wherever they lie. They may cover markers and
+  /// records that are gone already.
+  package var removableJobs: [PartitionNumber: OffsetSet] {
     guard clusterVersion.has(.gapsForFinishedJobs) else { return [:] }
-    return jobRetentions.mapValues(\.removable.ranges).filter { !$0.value.isEmpty }
+    return jobRetentions.mapValues(\.removable).filter { !$0.value.isEmpty }
   }
 
   /// The offsets of ``firstKeptJobs``.
   package var finishedOffsets: [PartitionNumber: Offset] { firstKeptJobs.mapValues(\.offset) }
+
+  /// Whether the pending merge would remove jobs that must stay, because a queue was created, reset or redriven since it
+  /// was planned.
+  package var pendingMergeLosesJobs: Bool {
+    guard let planned = manifest.pending?.job.finishedJobs, !planned.isEmpty else { return false }
+    let removable = removableJobs
+    return planned.contains { number, offsets in
+      guard let start = topics.partition(number)?.startOffset else { return false }
+      return !offsets.clamped(to: start..<Offset(.max)).subtracting(removable[number] ?? OffsetSet()).isEmpty
+    }
+  }
 
   /// Whether a plan of retention would remove jobs that it must keep, because a queue was created, reset or redriven since.
   package func losesJobs(by entries: [RecordBatch]) -> Bool {

@@ -146,7 +146,7 @@ extension QueueChanges: TableChange {
         buffer.writeByPartition(tracked) { $0.writeKept($1) }
       case .mark(let partition, let mark, let offsets):
         buffer.writeMultipleIntegers(Code.mark.rawValue, partition.rawValue, mark.rawValue, endianness: .little)
-        buffer.writeOffsets(offsets)
+        buffer.writeOffsetSet(offsets)
       }
     }
     return buffer
@@ -186,7 +186,7 @@ extension QueueChanges: TableChange {
       let partition = PartitionNumber(try buffer.readNumber())
       let code: UInt8 = try buffer.readNumber()
       guard let mark = QueueMark(rawValue: code) else { throw .invalid("records of a queue have mark \(code)") }
-      return .mark(partition, mark, try buffer.readOffsets())
+      return .mark(partition, mark, try buffer.readOffsetSet())
     }
   }
 }
@@ -219,9 +219,9 @@ extension ByteBuffer {
     return start..<end
   }
 
-  fileprivate mutating func writeOffsets(_ offsets: OffsetSet) { writeList(offsets.ranges) { $0.writeRange($1) } }
+  mutating func writeOffsetSet(_ offsets: OffsetSet) { writeList(offsets.ranges) { $0.writeRange($1) } }
 
-  fileprivate mutating func readOffsets() throws(TopicFormatError) -> OffsetSet {
+  mutating func readOffsetSet() throws(TopicFormatError) -> OffsetSet {
     var offsets = OffsetSet()
     for _ in try readCount() {
       let range = try readRange()
@@ -234,14 +234,14 @@ extension ByteBuffer {
   }
 
   fileprivate mutating func writeKept(_ kept: KeptOffsets) {
-    writeOffsets(kept.skipped)
-    writeOffsets(kept.lettered)
+    writeOffsetSet(kept.skipped)
+    writeOffsetSet(kept.lettered)
   }
 
   fileprivate mutating func readKept() throws(TopicFormatError) -> KeptOffsets {
     var kept = KeptOffsets()
-    kept.skipped = try readOffsets()
-    kept.lettered = try readOffsets()
+    kept.skipped = try readOffsetSet()
+    kept.lettered = try readOffsetSet()
     return kept
   }
 

@@ -144,8 +144,8 @@ extension MergeJob {
       Deletion(.supersededRecords($0, before: $1.end), by: .compaction(tombstonesBefore: $1.tombstoneEnd))
     }
     return compacted
-      + finishedJobs.sorted { $0.key < $1.key }.compactMap { number, ranges in
-        guard let first = ranges.first, let last = ranges.last else { return nil }
+      + finishedJobs.sorted { $0.key < $1.key }.compactMap { number, offsets in
+        guard let first = offsets.ranges.first, let last = offsets.ranges.last else { return nil }
         return Deletion(.jobs(number, among: first.lowerBound..<last.upperBound), by: .finishedJobs)
       }
   }

@@ -13,6 +13,7 @@ package struct OffsetSet: Hashable, Sendable {
   }
 
   package var isEmpty: Bool { ranges.isEmpty }
+  package var offsetCount: Int { ranges.reduce(0) { $0 + $1.length } }
   package var gapCount: Int { max(0, ranges.count - 1) }
 
   /// Returns the first range that ends after `offset`, without its part before `offset`.
@@ -21,6 +22,8 @@ package struct OffsetSet: Hashable, Sendable {
   }
 
   package func contains(_ offset: Offset) -> Bool { first(from: offset)?.lowerBound == offset }
+
+  package func contains(_ range: Range<Offset>) -> Bool { clamped(to: range).ranges == [range] }
 
   package mutating func insert(_ range: Range<Offset>) {
     guard !range.isEmpty else { return }
@@ -40,6 +43,11 @@ package struct OffsetSet: Hashable, Sendable {
   package func union(_ other: OffsetSet) -> OffsetSet {
     guard !isEmpty, !other.isEmpty else { return isEmpty ? other : self }
     return OffsetSet((ranges + other.ranges).sorted { $0.lowerBound < $1.lowerBound })
+  }
+
+  /// It takes time for each range of this set, and only a search in the other.
+  package func intersection(_ other: OffsetSet) -> OffsetSet {
+    OffsetSet(ranges.flatMap { other.clamped(to: $0).ranges })
   }
 
   package func subtracting(_ other: OffsetSet) -> OffsetSet {
