@@ -31,6 +31,19 @@ extension Archiver {
     if !manifest.stored.isEmpty { try await uploadRunIndexes(of: manifest, to: folder) }
   }
 
+  /// Tells how far the disks were erased as of `committed`. Call it after each ``uploadBase(_:now:)``.
+  package func noteErased(before time: Timestamp?, asOf committed: CommittedState) {
+    state.withLock { state in
+      guard let base = state.pendingBase?.base ?? state.index.bases.last else { return }
+      state.erasure.note(newest: base, isCurrent: !isOutdated(base, committed.state.manifest), erasedBefore: time)
+    }
+  }
+
+  /// Whether the log has dropped or merged something since the base.
+  private func isOutdated(_ base: ArchiveIndex.Base, _ manifest: Manifest) -> Bool {
+    log.start.nextIndex > base.entries.lowerBound || manifest.generation > base.generation
+  }
+
   /// Merges go on meanwhile. They replace the newest files soonest, so those are held open. If they replace an older one, the next
   /// attempt has only the results of these merges left to upload.
   ///
@@ -109,7 +122,7 @@ extension Archiver {
     guard !state.needsBase, let base = index.bases.last, canBeContinued(base) else { return true }
     // No restore to the present begins at the base of a clock that was ahead.
     if base.time > now.believable { return true }
-    guard start > base.entries.lowerBound || manifest.generation > base.generation else { return false }
+    guard isOutdated(base, manifest) else { return false }
     // The archive reaches back to the last base before its retention, so by a quarter further at most.
     if base.time.advanced(by: min(retention / 4, limits.erasure?.baseInterval ?? retention)) <= now { return true }
     // A restore downloads no stored file, unless it has to repeat a merge that reads one.

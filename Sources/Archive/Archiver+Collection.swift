@@ -1,6 +1,6 @@
 import Basics
 import CommitLog
-package import LogFormat
+import LogFormat
 package import ReplicatedState
 import Synchronization
 
@@ -15,15 +15,23 @@ extension Archiver {
   }
 
   /// Whether objects that may hold removed records should have been deleted by now.
-  package func isErasureOverdue(now: Timestamp, ages: Ages = .faceValue) -> Bool {
+  package func isCollectionOverdue(by ages: Ages) -> Bool {
     guard let erasure = limits.erasure else { return false }
-    return index.hasExpiredObjects(before: now.advanced(by: .zero - retention - erasure.collectionDeadline), ages: ages)
+    let horizon = ages.now.advanced(by: .zero - retention - erasure.collectionDeadline)
+    return index.hasExpiredObjects(before: horizon, ages: ages)
+  }
+
+  /// Whether backups may have removed records whose deadline has passed by the calendar. They stay until they expire, because
+  /// the calendar may be a clock that has jumped ahead.
+  package func keepsOverdueRecords(by ages: Ages) -> Bool {
+    guard let schedule = limits.erasure else { return false }
+    return state.withLock { $0.erasure.isOverdue($0.index.bases, by: schedule, ages: ages) }
   }
 
   /// The cluster's other folders that may hold records whose deadline has passed. Nothing is deleted there without proof.
-  package func overdueFolders(now: Timestamp) -> [ArchiveFolder] {
+  package func overdueFolders(by ages: Ages) -> [ArchiveFolder] {
     guard let deadline = limits.erasure?.deadline else { return [] }
-    return otherFolders.withLock { $0 }.filter { $0.value.advanced(by: deadline) < now }.keys.sorted {
+    return otherFolders.withLock { $0 }.filter { ages.calendarAge(of: $0.value) > deadline }.keys.sorted {
       $0.number < $1.number
     }
   }
@@ -42,7 +50,7 @@ extension Archiver {
     let now = ages.now
     let (folder, horizon) = (folder, now.advanced(by: .zero - retention))
     // Somebody may have deleted them, and a running copy keeps its own folder within its retention.
-    for other in overdueFolders(now: now) {
+    for other in overdueFolders(by: ages) {
       noteOtherFolder(ArchiveIndex(cluster: other.name, listing: try await store.list(other.key(""))))
     }
     let listing = try await reconcile()
@@ -62,11 +70,11 @@ extension Archiver {
     let garbage =
       listed.garbage(before: horizon, oldestFiles: files + kept, ages: ages) + expired.sorted() + runIndexes + markers
     let overhanging = listed.overhanging(before: horizon, ages: ages)
-    let bases = listed.bases.count
+    let bases = listed.bases
     retire(garbage, in: folder)
     listed.remove(Set(garbage))
     _ = try await garbage.map(width: limits.width) { [store] in try await store.delete($0) }
-    if listed.bases.count < bases {
+    if listed.bases.count < bases.count {
       report(Deletion(.backups(folder: folder.name, objects: garbage.count), by: .archiveRetention(limit: retention)))
     }
     for (piece, trimmed) in overhanging {
@@ -75,6 +83,8 @@ extension Archiver {
       retire([folder.key(piece.name)], in: folder)
       try await store.delete(folder.key(piece.name))
     }
+    // The files and entries of the bases that were just deleted go in the next collection.
+    update(folder) { $0.erasure.keep(only: bases + $0.index.bases + [$0.pendingBase?.base].compactMap(\.self)) }
     listed.remove(Set(overhanging.map { folder.key($0.piece.name) }))
     var budget = Self.maximumJoinedPieces
     for group in listed.joins(span: collectionInterval, maximumBytes: UInt64(limits.pieceBytes), now: now) {

@@ -45,6 +45,7 @@ package final class Archiver: Sendable {
     /// Keys that this node has begun to write or delete, and may find in a listing although the index lacks them.
     var unanswered: Set<String> = []
     var needsBase = false
+    var erasure = BaseErasure()
     var checksSinceListing = 0
     /// Every stored file was found in the last listing.
     var listsStoredFiles = false

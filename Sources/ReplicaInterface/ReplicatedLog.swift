@@ -125,6 +125,9 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   /// The first offset that was appended at `time` or later; the partition's end if none was.
   func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset>
 
+  /// The end of the records that were appended before `time` by the calendar, also if a clock was ahead meanwhile.
+  func end(of partition: PartitionNumber, appendedBefore time: Timestamp) -> EventLoopFuture<Offset>
+
   /// Where a search by the records' own timestamps goes on.
   func nextStep(of search: TimeSearch, in partition: PartitionNumber) -> EventLoopFuture<TimeSearch.Step>
 

@@ -10,6 +10,34 @@ import Testing
 @Suite struct ExpiryTests {
   private static let hour = Duration.seconds(3600)
 
+  /// A record is dropped on day 1, and a new base follows on day 2. The deadline is 14 days.
+  @Test(arguments: [(isNewLeader: false, day: 14), (isNewLeader: true, day: 11)])
+  func `An outdated base is overdue by the calendar, and sooner if its leader is gone`(
+    row: (isNewLeader: Bool, day: Int64)
+  ) {
+    func day(_ number: Int64) -> Timestamp { Timestamp(milliseconds: (100 + number) * 86_400_000) }
+    let schedule = ErasureSchedule(within: nil, archiveRetention: Self.hour * 24 * 7)
+    let bases = [-50, 2].map {
+      ArchiveIndex.Base(entries: LogIndex(1)..<LogIndex(2), generation: LogIndex(0), time: day($0))
+    }
+    var erasure = BaseErasure()
+    for (isCurrent, erased) in [(true, -50), (true, 0), (false, 2)] as [(Bool, Int64)] where !row.isNewLeader {
+      erasure.note(newest: bases[0], isCurrent: isCurrent, erasedBefore: day(erased))
+    }
+    erasure.note(newest: bases[1], isCurrent: true, erasedBefore: day(2))
+    func isOverdue(on number: Int64, with bases: [ArchiveIndex.Base]) -> Bool {
+      var history = ClockHistory()
+      history.resume(at: day(-50), hold: nil)
+      history.run(until: day(2))
+      history.step(to: day(number), hold: nil)
+      let ages = Ages(history, now: day(number), quorum: QuorumTime(ofOnlyVoter: day(number)))
+      return erasure.isOverdue(bases, by: schedule, ages: ages)
+    }
+    #expect(!isOverdue(on: row.day, with: bases) && isOverdue(on: row.day + 1, with: bases))
+    erasure.keep(only: [bases[1]])
+    #expect(!isOverdue(on: 100, with: [bases[1]]))
+  }
+
   /// - Parameter isInOnePiece: otherwise each entry has its own, and only its repetition is in a piece that a restore needs.
   @Test(arguments: [true, false])
   func `Dropped entries leave an idle archive within the deadline, even from pieces that stay`(
@@ -43,11 +71,11 @@ import Testing
     node.wait(Self.hour * (7 * 24 - 6))
     try await pass(hours: 1, collecting: true)
     let archiver = try await node.archiver()
-    #expect(!isErased() && !archiver.isErasureOverdue(now: node.now))
+    #expect(!isErased() && !archiver.isCollectionOverdue(by: Ages(at: node.now)))
     try await pass(hours: 8, collecting: false)
-    #expect(archiver.isErasureOverdue(now: node.now))
+    #expect(archiver.isCollectionOverdue(by: Ages(at: node.now)))
     try await pass(hours: 2, collecting: true)
-    #expect(isErased() && !archiver.isErasureOverdue(now: node.now))
+    #expect(isErased() && !archiver.isCollectionOverdue(by: Ages(at: node.now)))
 
     node.restart()
     try await node.upload(["new"])

@@ -38,18 +38,19 @@ import Testing
     sweep(&erasure, on: 900, left: 1)
     #expect(!erasure.isSweeping)
     erasure.advance(committed, requested: LogIndex(50), ages: Ages(at: day(900)))
-    #expect(erasure.target?.index == LogIndex(50) && erasure.problem(isHeld: false, now: day(999)) == nil)
+    #expect(erasure.target?.index == LogIndex(50) && erasure.problem(isHeld: false, ages: Ages(at: day(999))) == nil)
   }
 
   @Test func `A member that is down makes erasure overdue, and holds up no later sweep`() {
     var erasure = Erasure(Self.schedule, erasedBefore: day(0), now: day(0))
     sweep(&erasure, on: 4, other: nil)
-    #expect(erasure.progress == "waiting for b" && erasure.problem(isHeld: false, now: day(8)) == nil)
-    #expect(erasure.problem(isHeld: false, now: day(9))?.hasPrefix("b may still have") == true)
+    #expect(erasure.progress == "waiting for b" && erasure.problem(isHeld: false, ages: Ages(at: day(8))) == nil)
+    #expect(erasure.problem(isHeld: false, ages: Ages(at: day(9)))?.hasPrefix("b may still have") == true)
     sweep(&erasure, on: 9, other: nil, left: 1)
-    #expect(erasure.target != nil && erasure.problem(isHeld: true, now: day(9))?.hasPrefix("the hold") == true)
+    #expect(
+      erasure.target != nil && erasure.problem(isHeld: true, ages: Ages(at: day(9)))?.hasPrefix("the hold") == true)
     sweep(&erasure, on: 10)
-    #expect(erasure.erasedBefore == day(9) && erasure.problem(isHeld: false, now: day(10)) == nil)
+    #expect(erasure.erasedBefore == day(9) && erasure.problem(isHeld: false, ages: Ages(at: day(10))) == nil)
   }
 
   @Test func `Merges go on to the end of a member's segment that has other borders`() {

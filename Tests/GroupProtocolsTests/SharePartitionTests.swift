@@ -396,6 +396,30 @@ struct SharePartitionTests {
     }
   }
 
+  @Test(arguments: [false, true])
+  func aWaitThatBeganWhileTheClockWasAheadCountsSleepsAndDowntime(failsOver: Bool) {
+    let leader = Leader()
+    leader.layout.runs = [offsets(0..<1)]
+    leader.history = ClockHistory()
+    leader.wait(1000 * hour)
+    func setClock(error: Int64) {
+      if failsOver { return leader.failOver(clockSkew: error * hour - leader.clockError) }
+      leader.history?.run(until: leader.time)
+      leader.clockError = error * hour
+      leader.history?.step(to: leader.time, hold: nil)
+      leader.wait(0)
+    }
+    setClock(error: 120)
+    leader.receive(1)
+    leader.acknowledge(0..<1, .postpone(delayMilliseconds: UInt32(72 * hour)))
+    leader.layout.offsets = offsets(0..<1)
+    for (error, expected) in [(0, ""), (71, ""), (73, "0..<1#1")] as [(Int64, String)] {
+      setClock(error: error)
+      leader.wait(0)
+      #expect(leader.receive() == expected)
+    }
+  }
+
   @Test(arguments: [(10, 0), (8, 2)] as [(Int64, Int64)])
   func aStepDuringTheWriteOfAWaitShortensIt(stepHours: Int64, restHours: Int64) {
     let leader = Leader()

@@ -107,6 +107,10 @@ extension PartialLog {
     eventLoop.makeSucceededFuture([])
   }
 
+  func end(of partition: PartitionNumber, appendedBefore time: Timestamp) -> EventLoopFuture<Offset> {
+    offset(in: partition, at: time)
+  }
+
   func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset> {
     eventLoop.makeSucceededFuture(Offset(0))
   }

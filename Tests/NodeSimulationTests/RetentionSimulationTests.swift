@@ -24,7 +24,7 @@ struct RetentionSimulationTests {
   }
 
   /// Runs a script on one node that has an archive, and keeps records for a day and backups for a week.
-  private func script(version: ClusterVersion = .newest, _ body: (RetentionRun) throws -> Void) throws {
+  func script(version: ClusterVersion = .newest, _ body: (RetentionRun) throws -> Void) throws {
     let run = RetentionRun(seed: 257_770_967_828_506, transcript: nil)
     defer { run.site.takeApart() }
     try #require(run.model.rules.archiveRetention == .days(7) && run.model.contents.version == 4)

@@ -153,7 +153,7 @@ final class QueueReader {
     isSearching = true
     reads.whenFree(isStored: partition.isStored(offset)) { [self] done in
       let time = now.advanced(by: .milliseconds(-delay))
-      partition.offset(at: time).assumeIsolated().whenComplete { [self] result in
+      partition.end(appendedBefore: time).assumeIsolated().whenComplete { [self] result in
         environment.eventLoop.assumeIsolated().execute(done)
         isSearching = false
         let bounds = Self.searchIntervals

@@ -85,6 +85,11 @@ package struct Partition: Sendable {
     log.offset(in: number, at: time).map { min($0, extent?.end ?? $0) }
   }
 
+  /// The end of the records that were appended before `time` by the calendar.
+  func end(appendedBefore time: Timestamp) -> EventLoopFuture<Offset> {
+    log.end(of: number, appendedBefore: time).map { min($0, extent?.end ?? $0) }
+  }
+
   /// Where a search by the records' own timestamps goes on.
   package func nextStep(of search: TimeSearch) -> EventLoopFuture<TimeSearch.Step> {
     log.nextStep(of: search, in: number)

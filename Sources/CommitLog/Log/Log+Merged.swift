@@ -165,11 +165,21 @@ extension Log {
   func mergedOffset(
     of partition: PartitionNumber, at time: Timestamp, ages: Ages, in catalog: MergedCatalog
   ) throws(LogError) -> Offset? {
-    guard catalog.missing.isEmpty, isContiguous(with: catalog) else { throw .notFetchedYet }
     let future = ages.now.believable
-    func isLate(_ appended: Timestamp) -> Bool { (appended > future ? ages.date(of: appended) : appended) >= time }
+    return try mergedOffset(of: partition, from: Offset(0), at: time, in: catalog) {
+      $0 > future ? ages.date(of: $0) : $0
+    }
+  }
+
+  /// The same among the runs that end after `start`, with append times as `date` corrects them.
+  func mergedOffset(
+    of partition: PartitionNumber, from start: Offset, at time: Timestamp, in catalog: MergedCatalog,
+    date: (Timestamp) -> Timestamp
+  ) throws(LogError) -> Offset? {
+    guard catalog.missing.isEmpty, isContiguous(with: catalog) else { throw .notFetchedYet }
+    func isLate(_ appended: Timestamp) -> Bool { date(appended) >= time }
     var found: Offset?
-    for location in catalog.locations(of: partition, from: Offset(0)) where found == nil {
+    for location in catalog.locations(of: partition, from: start) where found == nil {
       let run = catalog[location]
       guard isLate(run.stored.run.times.upperBound) else { continue }
       _ = try merged.reading(run.file) { (reader) throws(LogError) in
@@ -179,7 +189,7 @@ extension Log {
         }
       }
     }
-    for (index, span) in catalog.spans(of: partition, from: Offset(0)) where span.times.upperBound >= time {
+    for (index, span) in catalog.spans(of: partition, from: start) where span.times.upperBound >= time {
       guard span.offsets.lowerBound < found ?? Offset(.max) else { break }
       let runs = try merged.runs(of: span, in: index, catalog)
       guard let run = runs.first(where: { $0.stored.run.bytes > 0 && isLate($0.stored.run.times.upperBound) }) else {

@@ -9,7 +9,7 @@ extension Log {
   package func offset(at time: Timestamp, ages: Ages = Ages(at: .now)) throws(LogError) -> Offset {
     try withCatalog { (catalog) throws(LogError) in
       if let offset = try mergedOffset(of: .log, at: time, ages: ages, in: catalog) { return offset }
-      return try locate(at: time, now: ages.now).offset
+      return try locate(at: time, limit: ages.now.believable).offset
     }
   }
 
@@ -19,16 +19,16 @@ extension Log {
   ) throws(LogError) -> Offset? {
     try withCatalog { (catalog) throws(LogError) in
       if let offset = try mergedOffset(of: partition, at: time, ages: ages, in: catalog) { return offset }
-      return try offsetInSegments(of: partition, at: time, now: ages.now)
+      return try offsetInSegments(of: partition, at: time, limit: ages.now.believable)
     }
   }
 
-  private func offsetInSegments(
-    of partition: PartitionNumber, at time: Timestamp, now: Timestamp
+  func offsetInSegments(
+    of partition: PartitionNumber, at time: Timestamp, limit: Timestamp
   ) throws(LogError) -> Offset? {
     while true {
       let view = try self.view()
-      let index = try locate(at: time, now: now).index
+      let index = try locate(at: time, limit: limit).index
       guard index < view.flushed.nextIndex,
         let first = view.segments.lastIndex(where: { $0.base.nextIndex <= index })
       else { return nil }
@@ -91,7 +91,7 @@ extension Log {
   }
 
   /// Where an entry is.
-  private struct Location {
+  struct Location {
     var index: LogIndex
     var offset: Offset
 
@@ -99,14 +99,15 @@ extension Log {
     init(_ end: LogEnd) { (index, offset) = (end.nextIndex, end.nextOffset) }
   }
 
-  private func locate(at time: Timestamp, now: Timestamp) throws(LogError) -> Location {
+  /// - Parameter limit: An entry with a later time counts as appended when what follows it was.
+  func locate(at time: Timestamp, limit: Timestamp) throws(LogError) -> Location {
     while true {
       let view = try self.view()
       guard view.flushed != view.start else { return Location(view.start) }
-      if view.maximumAppendTime <= now.believable {
+      if view.maximumAppendTime <= limit {
         return try read(.time(time), maximumBytes: 0).first.map { Location($0) } ?? Location(view.flushed)
       }
-      let found = try search(for: time, limit: now.believable, in: view)
+      let found = try search(for: time, limit: limit, in: view)
       if let found, try self.view().truncations == view.truncations { return found }
     }
   }

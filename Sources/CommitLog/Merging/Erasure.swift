@@ -5,6 +5,8 @@ package import ReplicatedState
 ///
 /// The log does not say when a record was removed. So a sweep erases all that was removed before it began, and sweeps begin often
 /// enough to meet the deadline. That also bounds their cost: a byte is written once for each sweep, not for each removal.
+///
+/// An early sweep destroys nothing, so sweeps and their alert go by the calendar. Whatever can still come back goes by ``Ages``.
 package struct Erasure: Sendable {
   /// The scope of an erasure, as given to the planner.
   package struct Target: Equatable, Sendable {
@@ -64,6 +66,10 @@ package struct Erasure: Sendable {
   /// Records that were removed before this time, or before this entry, are on no member's disk.
   package private(set) var erasedBefore: Timestamp
   package private(set) var erasedIndex = LogIndex(0)
+  /// The time by which ``erasedBefore`` may be too late, until a sweep has ended.
+  private var doubt = Duration.zero
+  /// The deleted topic that has waited longest for its purge.
+  private var oldestDeleted: (name: TopicName, time: Timestamp)?
   private var lastStart: Timestamp
   private var sweep: Sweep?
 
@@ -73,9 +79,10 @@ package struct Erasure: Sendable {
   package init(_ schedule: ErasureSchedule?, erasedBefore: Timestamp?, now: Timestamp) {
     self.schedule = schedule
     let noted = erasedBefore ?? now
-    // A time from a clock that was ahead says nothing.
-    self.erasedBefore = noted > now.believable ? now.advanced(by: .zero - (schedule?.sweepInterval ?? .zero)) : noted
-    lastStart = self.erasedBefore
+    // A time from a clock that was ahead says nothing. A made-up one would be dated by whichever clock has shown it.
+    if noted > now.believable { doubt = schedule?.sweepInterval ?? .zero }
+    self.erasedBefore = noted > now.believable ? now : noted
+    lastStart = self.erasedBefore.advanced(by: .zero - doubt)
   }
 
   /// nil: the planner has nothing to do for a sweep.
@@ -97,7 +104,10 @@ package struct Erasure: Sendable {
     let isRequested = requested > max(erasedIndex, sweep?.target.index ?? erasedIndex)
     // After the clock has gone back, nothing tells how long ago the last sweep began.
     let isDue = nextStart.map { $0 <= now || lastStart > now.believable } == true
-    if isRequested || (isDue && (target == nil || sweep?.blockedTopics.isEmpty == false)) {
+    oldestDeleted = committed.state.topics.deletedTopics.first.flatMap { topic in
+      topic.deletedAt.map { (topic.name, $0) }
+    }
+    if isRequested || (isDue && (target == nil || sweep?.blockedTopics.isEmpty == false)) || followsLatePurge(ages) {
       sweep = Sweep(target: Target(index: committed.end.nextIndex, topics: committed.state.topics), start: now)
       sweep?.target.finishedJobs = committed.state.removableJobs
       sweep?.target.purgesTopics = isRequested
@@ -109,6 +119,12 @@ package struct Erasure: Sendable {
     if let start = sweep?.lastHeld ?? sweep?.start, let schedule {
       sweep?.target.waitsForReaders = ages.age(of: start) <= schedule.segmentTimeout
     }
+  }
+
+  /// Whether a topic that the last sweep had to spare is gone, later than the schedule allows for. Sleeps lengthen its wait.
+  private func followsLatePurge(_ ages: Ages) -> Bool {
+    guard let schedule, sweep == nil, oldestDeleted.map({ $0.time > erasedBefore }) ?? true else { return false }
+    return ages.calendarAge(of: erasedBefore) > schedule.sweepInterval + schedule.undeleteWindow
   }
 
   /// - Parameter remainingBytes: of a plan for ``target`` that was made by `state`.
@@ -138,6 +154,7 @@ package struct Erasure: Sendable {
     }
     guard sweep.unfinishedMembers.isEmpty else { return self.sweep = sweep }
     (erasedBefore, erasedIndex, self.sweep) = (sweep.target.erases(before: sweep.start), sweep.target.index, nil)
+    doubt = .zero
   }
 
   /// A human-readable description of the sweep's remaining work.
@@ -155,8 +172,15 @@ package struct Erasure: Sendable {
   }
 
   /// Why removed records may be on a disk after their deadline. The same text for as long as the cause lasts.
-  package func problem(isHeld: Bool, now: Timestamp) -> String? {
-    guard let schedule, let sweep, erasedBefore.advanced(by: schedule.diskDeadline) < now else { return nil }
+  package func problem(isHeld: Bool, ages: Ages) -> String? {
+    guard let schedule else { return nil }
+    if !isHeld, let oldestDeleted, ages.calendarAge(of: oldestDeleted.time) > schedule.diskDeadline,
+      ages.age(of: oldestDeleted.time) < schedule.undeleteWindow
+    {
+      return "deleted topic \(oldestDeleted.name) can still come back, because a sleep or a step of the clock does not "
+        + "count toward its purge: 'logctl log merge' erases it"
+    }
+    guard let sweep, ages.calendarAge(of: erasedBefore) + doubt > schedule.diskDeadline else { return nil }
     if !sweep.isMerging {
       return "\(sweep.unfinishedMembers.joined(separator: ", ")) may still have removed records: start such a member, "
         + "or remove it and wipe its disk"

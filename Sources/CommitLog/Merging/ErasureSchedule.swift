@@ -46,6 +46,9 @@ package struct ErasureSchedule: Hashable, Sendable {
   /// The longest time between two bases, if the log has dropped something since the first.
   package var baseInterval: Duration { margin / 8 }
 
+  /// The longest time from a removal to the next base, if sweeps are quick and nothing delays them.
+  package var usualBaseDelay: Duration { sweepInterval + baseInterval }
+
   /// The longest time between two collections. It takes two to delete a base and what it names.
   package var collectionInterval: Duration { margin / 32 }
 

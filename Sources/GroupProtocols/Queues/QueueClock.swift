@@ -64,7 +64,8 @@ package struct QueueClock: Sendable {
   /// Returns the rest of a backoff or a lock. No part of it counts as over while the time is not known.
   func rest(of state: UnfinishedRange.State) -> TimeAmount {
     let byTime = TimeAmount.microseconds(state.backoffMicroseconds(leftAt: time ?? .distantPast))
-    guard byTime > .zero, let time, let age = ages?.age(of: state.backoffStart) else { return byTime }
+    guard byTime > .zero, let time, let ages else { return byTime }
+    let age = ages.clockEverWentBack ? ages.calendarAge(of: state.backoffStart) : ages.age(of: state.backoffStart)
     let reached = state.backoffStart.advanced(by: age)
     let wasSetBack = reached > time.advanced(by: Self.leastStep)
     return wasSetBack ? .microseconds(state.backoffMicroseconds(leftAt: reached)) : byTime

@@ -18,15 +18,14 @@ package final class ArchiveDriver: Sendable {
   /// Within the five seconds that a stop may take beyond `--shutdown-timeout`.
   private static let lastUploadTimeout = Duration.seconds(4)
   private static let statusInterval = Duration.seconds(1)
-  private static let erasureProblem =
-    "the archive still has expired objects: end any hold, and check that the store answers and allows deleting"
 
   /// One time as the leader.
   private struct Tenure {
     let start: NIODeadline
     var health: ArchiveHealth
     var archiver: Archiver?
-    var ages = Ages.faceValue
+    /// It is nil until the clocks of a quorum are known.
+    var ages: Ages?
     var logged: ArchiveHealth.Problem.Kind?
 
     func age(at now: NIODeadline) -> Duration { Duration(now - start) }
@@ -228,6 +227,9 @@ package final class ArchiveDriver: Sendable {
         try await reporting(.checks) { try await archiver.check(before: end, now: view.now) }
       }
       try await reporting(.bases) { try await archiver.uploadBase(view.committed, now: view.now) }
+      // A time from a clock that was ahead says nothing.
+      let erasedBefore = view.status.retention.note.erasedBefore.flatMap { $0 <= view.now.believable ? $0 : nil }
+      archiver.noteErased(before: erasedBefore, asOf: view.committed)
       // A base may have taken hours, so the hold is looked up again.
       if collection <= now, let latest = try await files.replica.fileView(), let ages = latest.status.deletionAges {
         archiver.keep(for: latest.members.safest(with: files.deletion).archiveRetention)
@@ -289,12 +291,10 @@ package final class ArchiveDriver: Sendable {
       let status = ArchiveStatus(
         until: progress?.until, wantedFrom: tenure.archiver?.wantedFrom ?? LogIndex(0), problem: problem?.text,
         folder: tenure.archiver?.folder.name)
-      let isOverdue = tenure.archiver?.isErasureOverdue(now: environment.time, ages: tenure.ages) == true
-      let leftFolder = tenure.archiver?.overdueFolders(now: environment.time).first.map {
-        "folder \($0.name) of the archive has another history, from which nothing is erased: delete it once 'logctl log status' shows nothing borrowed"
-      }
+      let erasureProblem = tenure.ages.flatMap { tenure.archiver?.erasureProblem(by: $0) }
       files.replica.updateFiles {
-        ($0.archive, $0.retention.archiveProblem) = (status, isOverdue ? Self.erasureProblem : leftFolder)
+        $0.archive = status
+        $0.retention.archiveProblem = erasureProblem
       }
       hasProblem.record(problem == nil ? 0 : 1)
       if let progress {
@@ -311,6 +311,22 @@ package final class ArchiveDriver: Sendable {
       } else if let problem, kind != .failing {
         files.logger.warning("the backup is not current", metadata: ["why": "\(problem.text)"])
       }
+    }
+  }
+}
+
+extension Archiver {
+  /// Why removed records may be in the archive after their deadline.
+  fileprivate func erasureProblem(by ages: Ages) -> String? {
+    if isCollectionOverdue(by: ages) {
+      return "the archive still has expired objects: end any hold, and check that the store answers and allows deleting"
+    }
+    if keepsOverdueRecords(by: ages) {
+      return "backups may still have removed records, because a sleep does not count toward their age or erasure was "
+        + "delayed: lower --archive-retention and keep --erase-within, or correct the clock if it is ahead"
+    }
+    return overdueFolders(by: ages).first.map {
+      "folder \($0.name) of the archive has another history, from which nothing is erased: delete it once 'logctl log status' shows nothing borrowed"
     }
   }
 }

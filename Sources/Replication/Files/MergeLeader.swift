@@ -318,7 +318,10 @@ package struct MergeLeader: Sendable {
     }
     erasure?.confirm(by: disks, neededFrom: observation.committed.state.topics.neededFrom)
     guard let erasure else { return [] }
-    return [.reportErasure(erasure, problem: erasure.problem(isHeld: observation.retention?.isHeld == true, now: time))]
+    let ages = observation.retention?.ages ?? Ages(at: time)
+    return [
+      .reportErasure(erasure, problem: erasure.problem(isHeld: observation.retention?.isHeld == true, ages: ages))
+    ]
   }
 }
 

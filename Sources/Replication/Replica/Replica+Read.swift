@@ -202,12 +202,22 @@ extension Replica: ReplicatedLog {
   }
 
   package func offset(in partition: PartitionNumber, at time: Timestamp) -> EventLoopFuture<Offset> {
+    findOffset(in: partition) { log, ages in
+      partition == .log ? try log.offset(at: time, ages: ages) : try log.offset(of: partition, at: time, ages: ages)
+    }
+  }
+
+  package func end(of partition: PartitionNumber, appendedBefore time: Timestamp) -> EventLoopFuture<Offset> {
+    findOffset(in: partition) { try $0.end(of: partition, appendedBefore: time, ages: $1) }
+  }
+
+  /// - Parameter search: Returns nil for the partition's end.
+  private func findOffset(
+    in partition: PartitionNumber, by search: @escaping @Sendable (Log, Ages) throws -> Offset?
+  ) -> EventLoopFuture<Offset> {
     guard let extent = extent(of: partition, .readUncommitted) else { return eventLoop.makeSucceededFuture(Offset(0)) }
     return remote.read(waits: true) { [log, ages = ages ?? Ages(at: environment.time)] in
-      let found =
-        partition == .log
-        ? try log.offset(at: time, ages: ages) : try log.offset(of: partition, at: time, ages: ages) ?? extent.end
-      return min(max(found, extent.start), extent.end)
+      min(max(try search(log, ages) ?? extent.end, extent.start), extent.end)
     }.flatMapErrorThrowing { throw self.readError($0) }
   }
 

@@ -44,10 +44,32 @@ package struct Ages: Sendable {
     Timestamp(microseconds: now.bounded - microseconds(since: times))
   }
 
+  /// Returns the time that a quorum's calendars have counted since `time`, which includes sleeps. A clock that jumps ahead
+  /// adds to it, so it is for waits and alerts. Nothing may be deleted by it.
+  package func calendarAge(of time: Timestamp) -> Duration {
+    .microseconds(calendarMicroseconds(since: time, ClockCorrections(history)))
+  }
+
+  /// Returns a function like ``date(of:)`` that goes by ``calendarAge(of:)``.
+  package var calendarDates: (Timestamp) -> Timestamp {
+    let corrections = ClockCorrections(history)
+    return { Timestamp(microseconds: now.bounded - calendarMicroseconds(since: $0, corrections)) }
+  }
+
+  /// Whether a clock that was ahead has stamped entries with `time` or later.
+  package func clockWasAhead(of time: Timestamp) -> Bool {
+    clockEverWentBack && ClockCorrections(history).wasAhead(of: time)
+  }
+
   /// Whether entries that were appended after `time` may have earlier timestamps.
   package func clockWentBack(after time: Timestamp) -> Bool { history.wentBack(after: time) }
 
   package var clockEverWentBack: Bool { zip(history.spans, history.spans.dropFirst()).contains { $1.first < $0.last } }
+
+  private func calendarMicroseconds(since time: Timestamp, _ corrections: ClockCorrections) -> Int64 {
+    let reached = history.end.bounded - unreached.quorum
+    return max(microseconds(since: time...time), reached - corrections.date(of: time).microseconds)
+  }
 
   private func microseconds(since times: ClosedRange<Timestamp>) -> Int64 {
     let (elapsed, running) = history.time(since: times)

@@ -188,7 +188,7 @@ package struct ClockHistory: Hashable, Sendable {
     spans.indices.dropFirst(lastSpan(showing: time...time) + 1).contains { spans[$0].first < spans[$0 - 1].last }
   }
 
-  private func lastSpan(showing times: ClosedRange<Timestamp>) -> Int {
+  func lastSpan(showing times: ClosedRange<Timestamp>) -> Int {
     let lower = times.lowerBound.bounded
     let upper = times.upperBound.bounded
     // A time that no span has belongs to the nearest one below it.

@@ -1,5 +1,6 @@
 import MergeSimulator
 import NIOCore
+import ReplicaInterface
 import Replication
 import SimulatorCore
 
@@ -24,6 +25,11 @@ extension RetentionRun {
     try settle()
     try awaitDeletions()
     model.noteSettled()
+    try auditErasureAlert()
+  }
+
+  private func auditErasureAlert() throws {
+    try model.observe(erasureProblem: cluster.leader?.nodeStatus?.retention.erasureProblem)
   }
 
   /// Stops all members, and starts them with clocks that are off by `clockError`.
@@ -75,8 +81,10 @@ extension RetentionRun {
 
   // MARK: Clocks
 
-  func stepClocks() throws {
-    model.time.setClocks(error: otherError(than: model.time.clockError))
+  func stepClocks() throws { try setClocks(error: otherError(than: model.time.clockError)) }
+
+  func setClocks(error: Duration) throws {
+    model.time.setClocks(error: error)
     note("the running clocks are set, and are off by \(model.time.clockError.text)")
     try applyToRunningClocks()
   }
@@ -103,6 +111,7 @@ extension RetentionRun {
     applyClocks()
     try site.skip(Self.clockComparison)
     try settle()
+    try auditErasureAlert()
   }
 
   private func applyClocks() {

@@ -264,6 +264,7 @@ extension RetentionModel {
     if duration == .zero || countsWallTime && time.leastOfTrueAndWallTime(since: pause.since) >= duration {
       return true
     }
+    if !isLock, time.timeAfterCorrection(since: pause.since) >= duration { return true }
     return job.askedAt.map { time.hasSurelyRun(for: duration * Self.longestWait, since: $0) } ?? false
   }
 }

@@ -8,6 +8,8 @@ extension RetentionModel {
 
   private var undeleteWindow: Duration { min(Self.longestUndeleteWindow, rules.erasureMargin / Self.undeleteShare) }
 
+  private var erasureDeadline: Duration { rules.erasureMargin + (rules.archiveRetention ?? .zero) }
+
   mutating func setState(of topic: Int, to state: ModelTopic.State) {
     contents.topics[topic].state = state
     contents.topics[topic].changedAt = time.now
@@ -89,7 +91,7 @@ extension RetentionModel {
   /// An old backup may stay, unless it has a record whose deadline for erasure is over.
   func fate(of backup: Backup) -> Fate {
     guard !backup.isInFormerFolder else { return Fate(grounds: backup.grounds, overdueBy: nil) }
-    let deadline = rules.erasureMargin + (rules.archiveRetention ?? .zero)
+    let deadline = erasureDeadline
     let hasErasedRecord = zip(backup.contents.topics, contents.topics).contains { then, now in
       then.state == .live
         && zip(then.partitions, now.partitions).flatMap { zip($0, $1) }.contains { then, now in
@@ -139,6 +141,36 @@ extension RetentionModel {
   func observe(schema id: Int, isServed: Bool) throws(RetentionFinding) {
     guard isServed != (fate(ofSchema: id) == .mustBeKept) else { return }
     throw RetentionFinding(isServed ? "a deleted schema stays deleted" : "a schema is kept", "it has the ID \(id)")
+  }
+
+  /// Erasure is promised by the calendar, so the alert counts the time in which machines slept.
+  func observe(erasureProblem problem: String?) throws(RetentionFinding) {
+    if let problem {
+      // The shortest deadline is the disks' share of the margin, or the archive's retention.
+      let shortest = min(rules.erasureMargin * 3 / 4, rules.archiveRetention ?? rules.erasureMargin)
+      guard time.wereClocksOnlyBehind, time.now.trueTime + Self.slack < shortest else { return }
+      throw RetentionFinding("erasure is not reported before a deadline", "after \(time.now.trueTime.text): \(problem)")
+    }
+    guard time.wereClocksAlwaysRight, !isStoreFailing else { return }
+    for (number, topic) in contents.topics.enumerated()
+    where time.now.trueTime - topic.changedAt.trueTime > erasureDeadline + Self.slack
+      // Only the leader that has seen it knows that a backup was replaced late.
+      && topic.changedAt.leaderChanges == time.now.leaderChanges
+    {
+      guard topic.state == .deleted || topic.state == .purged && isInBackup(topic: number) else { continue }
+      throw RetentionFinding("overdue erasure is reported", describe(topic))
+    }
+  }
+
+  /// Whether a backup has records of a topic that were there until its purge.
+  private func isInBackup(topic number: Int) -> Bool {
+    let topic = contents.topics[number]
+    return backups.contains { backup in
+      guard !backup.isInFormerFolder, backup.contents.topics.indices.contains(number) else { return false }
+      return zip(backup.contents.topics[number].partitions, topic.partitions).flatMap { zip($0, $1) }.contains {
+        $0.isPresent && $0.grounds == nil && $1.goneAt?.trueTime == topic.changedAt.trueTime
+      }
+    }
   }
 
   mutating func observe(archiveFolder folder: String) throws(RetentionFinding) {

@@ -39,6 +39,9 @@ struct Timeline {
   /// A new leader may lose this much of an age.
   private static let lossPerLeader = Duration.hours(1)
 
+  /// A smaller jump ahead can hide in the time that a new leader loses.
+  private static let leastEvidentJump = Duration.hours(8)
+
   private(set) var now = Point()
   /// When the cluster last started.
   private(set) var startedAt = Point()
@@ -47,6 +50,10 @@ struct Timeline {
   private var isErrorUnrecorded = false
   private(set) var hasGoneBack = false
   private var clockSteps: [Duration] = []
+  /// The errors that the clocks have had, each with the points just before and after it began. A sleep is no error.
+  private var errors: [(error: Duration, before: Point, after: Point)] = []
+  /// The clocks were wrong in a way of which the log may have no record.
+  private var hasHiddenError = false
   /// How far the clocks are behind the time that they had shown before, so that the cluster can know it.
   private var evidentLag = Duration.zero
 
@@ -65,22 +72,27 @@ struct Timeline {
   }
 
   mutating func setClocks(error: Duration) {
+    let before = now
     let step = changeError(to: error)
     noteJump(of: step, step: step)
+    noteError(since: before)
   }
 
   /// The cluster was down, and starts with this error of its clocks.
   mutating func stop(for duration: Duration, error: Duration) {
+    let before = now
     let step = changeError(to: error)
     now.trueTime += duration
     now.falseDowntime += max(.zero, step - evidentLag)
     noteJump(of: duration + step, step: step)
+    noteError(since: before)
     startedAt = now
   }
 
   /// The cluster goes on from a backup, for which all the time since was downtime.
   mutating func resume(from backup: Timeline) {
     now.runningTime = backup.now.runningTime
+    hasHiddenError = hasHiddenError || !errors.isEmpty
     startedAt = now
   }
 
@@ -94,6 +106,12 @@ struct Timeline {
     return step
   }
 
+  private mutating func noteError(since before: Point) {
+    guard clockError != before.clockError else { return }
+    errors.append((clockError, before, now))
+    hasHiddenError = hasHiddenError || !recordsSteps
+  }
+
   private mutating func noteJump(of jump: Duration, step: Duration) {
     evidentLag = max(.zero, min(evidentLag - jump, .zero - clockError))
     noteStep(step)
@@ -101,6 +119,7 @@ struct Timeline {
 
   /// A leader goes by its own clock while it knows too few others, which may make things late but never early.
   mutating func noteLeader(withClockError error: Duration) {
+    hasHiddenError = hasHiddenError || error != .zero
     noteStep(error)
     noteStep(.zero - error)
   }
@@ -139,6 +158,26 @@ struct Timeline {
 
   func leastOfTrueAndWallTime(since start: Point) -> Duration {
     now.trueTime - start.trueTime + min(.zero, now.clockError - start.clockError)
+  }
+
+  var wereClocksAlwaysRight: Bool { errors.isEmpty && !hasHiddenError }
+
+  /// Whether the clocks have never been ahead, and each correction has set them right.
+  var wereClocksOnlyBehind: Bool {
+    !hasHiddenError && errors.allSatisfy { $0.error == .zero || $0.error < .zero && $0.before.clockError == .zero }
+  }
+
+  /// Returns the part of a wait that must count as over although the clocks have gone back. That is known if their only
+  /// error was to be ahead once, and the cluster ran all the while.
+  func timeAfterCorrection(since start: Point) -> Duration {
+    guard !hasHiddenError, errors.count == 2, let jump = errors.first, let correction = errors.last?.after,
+      jump.error >= Self.leastEvidentJump, clockError == .zero,
+      correction.trueTime - jump.before.trueTime == correction.runningTime - jump.before.runningTime
+    else { return .zero }
+    // Once the clocks show the wrong times again, a wait that has such a start looks new.
+    let isShownAgain = now.trueTime + Self.lossPerLeader * 2 >= jump.before.trueTime + jump.error
+    guard start.clockError == .zero || !isShownAgain else { return .zero }
+    return max(.zero, now.trueTime - max(start.trueTime, correction.trueTime) - Self.tolerance)
   }
 
   func age(of start: Point) -> String { (now.trueTime - start.trueTime).text }
