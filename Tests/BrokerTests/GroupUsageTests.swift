@@ -28,7 +28,7 @@ import Testing
     var usage = GroupUsage()
     usage.tableBytes = 32 << 20
     usage.memory = MemoryShare(limitBytes: limit << 20)
-    #expect([.memory, .workers, .log].map(usage.capacity) == [mebibytes << 20, mebibytes << 20, 32 << 20])
+    #expect([.memory, .workers, .log].map { usage.capacity(of: $0) } == [mebibytes << 20, mebibytes << 20, 32 << 20])
   }
 
   @Test func `Another spelling of a name does not use a team's share`() {

@@ -48,9 +48,12 @@ import Testing
       return submit(.group("group \(number)", .offsets([.log: offset])))
     }
 
+    static func transactionalID(_ number: Int) -> String { "\(number)" + String(repeating: "x", count: 30_000) }
+
     mutating func startProducer(_ number: Int) -> Bool {
-      let name = "\(number)" + String(repeating: "x", count: 30_000)
-      return submit(.transaction(name, .start(current: nil, timeoutMilliseconds: 1000, unusedID: Int64(number))))
+      submit(
+        .transaction(
+          Self.transactionalID(number), .start(current: nil, timeoutMilliseconds: 1000, unusedID: Int64(number))))
     }
 
     mutating func createTopic(_ number: Int) throws -> Bool {
@@ -77,17 +80,20 @@ import Testing
 
   @Test func `Tables that are filled in turn stay within the memory, and none stops another`() throws {
     var leader = Leader()
-    let groups = (0..<1000).prefix { leader.commit($0) }.count
+    let groups = (0..<1000).prefix { leader.budget.use(of: .groups).fullness < 1 && leader.commit($0) }.count
     let producers = (0..<1000).prefix { leader.startProducer($0) }.count
     let topics = try (0..<8).prefix { try leader.createTopic($0) }.count
     #expect(groups > 50 && producers > 20 && topics == 0)
     #expect(BoundedTable.allCases.reduce(0) { $0 + leader.budget.sizes.memoryBytes(of: $1) } < 70 << 20)
     #expect(leader.budget.problem?.hasPrefix("little or no memory is left for groups and transactions: b has") == true)
 
-    // A commit that replaces an offset needs no memory, and a deletion frees some.
-    #expect(leader.commit(0) == true)
+    // Those that exist go on.
+    let offset = CommittedOffset(offset: 1, metadata: String(repeating: "x", count: 60_000))
+    #expect(leader.submit(.group("group 0", .offsets([PartitionNumber(1): offset]))) == true)
+    let request = TransactionRequest.openAndMove(ProducerEpoch(id: 0, epoch: 0), group: "g", [.log: offset])
+    #expect(leader.submit(.transaction(Leader.transactionalID(0), request)) == true)
     for number in 0..<groups { #expect(leader.submit(.group("group \(number)", .delete)) == true) }
-    #expect(try (0..<8).prefix { try leader.createTopic($0) }.count == 5)
+    #expect(try (0..<8).prefix { try leader.createTopic($0) }.count >= 4)
     leader.mebibytes = 1024
     #expect(try leader.createTopic(7) == true)
     #expect(leader.budget.problem == nil)

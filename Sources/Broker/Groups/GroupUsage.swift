@@ -50,26 +50,28 @@ struct GroupUsage {
   var limits = UsageLimits()
   /// The table's limit.
   var tableBytes = StateLimits.version2.groupBytes
-  /// The lower limit that follows from the voters' memory.
-  private var memoryLimit: Int?
+  /// The lower limits that follow from the voters' memory, for new groups and for those that exist.
+  private var memoryLimits: (new: Int, existing: Int)?
   /// Users, by the names of their groups.
   var owners: [String: String] = [:]
   private(set) var used: [Store: [Team: Int]] = [:]
   private var totals: [Store: Int] = [:]
 
   mutating func setLimit(of table: BoundedTable, by log: any ReplicatedLog) {
-    let use = log.stateBudget?.use(of: table)
-    tableBytes = use?.limit ?? log.limits.groupBytes
-    memoryLimit = use?.memoryLimit
+    let budget = log.stateBudget
+    tableBytes = budget?.sizes.limits.groupBytes ?? log.limits.groupBytes
+    memoryLimits = budget.flatMap { budget in
+      budget.use(of: table).memoryLimit.map { ($0, budget.limit(of: table, for: .existingRows)) }
+    }
   }
 
   func total(in store: Store) -> Int { totals[store, default: 0] }
 
   /// Returns the teams' shares that are smaller than the store, after the store itself unless that is a ``BoundedTable``.
   func uses(of store: Store) -> [TableUse] {
-    let whole = TableUse(store.table, used: total(in: store), limit: capacity(of: store))
+    let whole = TableUse(store.table, used: total(in: store), limit: capacity(of: store, isNewGroup: true))
     let shares = used[store, default: [:]].map { team, bytes in
-      TableUse(store.table, team: "\(team)", used: bytes, limit: share(of: team, in: store))
+      TableUse(store.table, team: "\(team)", used: bytes, limit: share(of: team, in: store, isNewGroup: true))
     }
     return (BoundedTable(rawValue: store.table) == nil ? [whole] : []) + shares.filter { $0.limit != whole.limit }
   }
@@ -84,19 +86,20 @@ struct GroupUsage {
   }
 
   /// In bytes. The log has one of a member's protocols, and clients usually offer two.
-  func capacity(of store: Store) -> Int {
+  func capacity(of store: Store, isNewGroup: Bool = false) -> Int {
     switch store {
-    case .log, .queues: memoryLimit ?? tableBytes
+    case .log, .queues: (isNewGroup ? memoryLimits?.new : memoryLimits?.existing) ?? tableBytes
     case .memory, .workers: max(memory.of(max(Self.leastMemoryBytes, 2 * tableBytes)), Self.leastSharedMemoryBytes)
     }
   }
 
   /// In bytes.
-  func share(of team: Team, in store: Store) -> Int {
+  func share(of team: Team, in store: Store, isNewGroup: Bool = false) -> Int {
+    let capacity = capacity(of: store, isNewGroup: isNewGroup)
     let others = totals[store, default: 0] - (used[store]?[team] ?? 0)
     // Without logins and limits there is no other team to keep space for.
-    if team == .anonymous, others == 0, !limits.namesTeams { return capacity(of: store) }
-    return TeamShare.limit(of: max(0, capacity(of: store) - others))
+    if team == .anonymous, others == 0, !limits.namesTeams { return capacity }
+    return TeamShare.limit(of: max(0, capacity - others))
   }
 
   /// nil: the team may have `bytes` more.
@@ -104,10 +107,11 @@ struct GroupUsage {
   /// - Parameter isNewGroup: the last sixteenth of a share is for groups that exist, so that they can rebalance while a program
   ///   makes up new names.
   func refusal(of bytes: Int, in store: Store, for team: Team, isNewGroup: Bool) -> GroupRefusal? {
-    let (wanted, whole) = ((used[store]?[team] ?? 0) + bytes, share(of: team, in: store))
+    let wanted = (used[store]?[team] ?? 0) + bytes
+    let whole = share(of: team, in: store, isNewGroup: isNewGroup)
     let limit = isNewGroup ? whole - whole / 16 : whole
     guard bytes > 0, wanted > limit else { return nil }
-    let lacksMemory = memoryLimit != nil && (store == .log || store == .queues)
+    let lacksMemory = memoryLimits != nil && (store == .log || store == .queues)
     return .share(store, wanted: wanted, limit: limit, lacksMemory: lacksMemory)
   }
 

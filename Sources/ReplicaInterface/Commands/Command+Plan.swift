@@ -71,7 +71,11 @@ extension Command {
     if let refusal = context.refusal, !isAllowed(despite: refusal) { throw .notWritten(refusal) }
     guard var state = context.state else { throw .notWritten(.notReady) }
     if let budget = context.budget, budget.smallest != nil {
-      state.assumeLimits(groupBytes: budget.limit(of: .groups), transactionBytes: budget.limit(of: .transactions))
+      // The coordinator of groups has refused new ones before.
+      let growth: StateBudget.Growth = if case .transaction(_, .start) = self { .newRows } else { .existingRows }
+      state.assumeLimits(
+        groupBytes: budget.limit(of: .groups, for: .existingRows),
+        transactionBytes: budget.limit(of: .transactions, for: growth))
     }
     switch self {
     case .topic(let change): return try Self.plan(change, state, context)

@@ -17,6 +17,13 @@ package struct StateBudget: Sendable {
     }
   }
 
+  package enum Growth: Sendable {
+    case newRows
+    /// A group rebalances, a producer begins a transaction, or a queue delivers jobs. That must go on when other tables have
+    /// taken the free memory.
+    case existingRows
+  }
+
   /// The idle process, the tail cache and the least memory for clients take this much.
   private static let fixedBytes = 112 << 20
   /// Caches, merges and requests get a quarter of the rest.
@@ -28,6 +35,8 @@ package struct StateBudget: Sendable {
   private static let leastShare = 32
   /// The files have more, because their limit stops all producers.
   private static let leastShareOfFiles = 4
+  /// Existing rows may exceed the shared memory by this share of it.
+  private static let overdraftShare = 8
   /// The status warns from here on, which is where a team's new groups are refused.
   private static let warningFullness = 0.75
 
@@ -41,7 +50,9 @@ package struct StateBudget: Sendable {
   }
 
   /// Returns the size up to which the leader lets the table grow.
-  package func limit(of table: BoundedTable) -> Int { memoryLimit(of: table) ?? sizes.limit(of: table) ?? .max }
+  package func limit(of table: BoundedTable, for growth: Growth = .newRows) -> Int {
+    memoryLimit(of: table, for: growth) ?? sizes.limit(of: table) ?? .max
+  }
 
   package func use(of table: BoundedTable) -> TableUse {
     var use = TableUse(table.rawValue, in: table.unit, used: sizes.used(of: table), limit: sizes.limit(of: table))
@@ -79,7 +90,7 @@ package struct StateBudget: Sendable {
   }
 
   /// Returns nil unless memory allows less than the table's own limit.
-  func memoryLimit(of table: BoundedTable) -> Int? {
+  func memoryLimit(of table: BoundedTable, for growth: Growth = .newRows) -> Int? {
     guard let smallest else { return nil }
     let usable = max(smallest.memoryBytes, MemoryShare.leastBytes) - Self.fixedBytes
     let budget = usable - usable / Self.cacheShare
@@ -87,18 +98,19 @@ package struct StateBudget: Sendable {
     let pairs = max(
       budget / Self.producersShare / pairBytes, StateLimits.version2.producerPairs, sizes.used(of: .producers))
     let pool = budget - min(pairs, sizes.limits.producerPairs, budget / 2 / pairBytes) * pairBytes
-    let limit = table == .producers ? pairs : limit(of: table, sharing: pool)
+    let limit = table == .producers ? pairs : limit(of: table, for: growth, sharing: pool)
     return limit < sizes.limit(of: table) ?? .max ? limit : nil
   }
 
-  private func limit(of table: BoundedTable, sharing pool: Int) -> Int {
+  private func limit(of table: BoundedTable, for growth: Growth, sharing pool: Int) -> Int {
     var others = 0
     for other in BoundedTable.allCases where other != table && other != .producers {
       others += sizes.memoryBytes(of: other)
     }
     let least = pool / (table == .files ? Self.leastShareOfFiles : Self.leastShare)
-    var allowed = max(TeamShare.limit(of: pool - others), least)
+    var allowed = max(growth == .newRows ? TeamShare.limit(of: pool - others) : pool - others, least)
     if table == .transactions { allowed = min(allowed, pool / Self.transactionsShare) }
+    if growth == .existingRows { allowed += pool / Self.overdraftShare }
     let used = sizes.used(of: table)
     let taken = sizes.memoryBytes(of: table)
     guard taken > allowed else { return used + (allowed - taken) / TableSizes.memoryBytes(perUnitOf: table) }
