@@ -92,7 +92,7 @@ struct RetentionCoverageTests {
       all, areDrawn: RetentionOperation.allCases.flatMap(\.calls),
       or: [
         "It only reads": """
-        ListTopics DescribeTopicConfig ListDeletedTopics GetStatus GetLimits Get ListGroups ListAssignments
+        ListTopics DescribeTopicConfig ListDeletedTopics GetStatus GetLimits GetTableUse Get ListGroups ListAssignments
         DescribeMirror ListOpenTransactions ListAcls ListUsers ListQuotas CheckAccess ListQueues DescribeQueue ListJobs
         GetGroupSettings ExplainRetention
         """,

@@ -7,7 +7,7 @@ import ReplicatedState
 /// Shows how full the tables and the teams' shares of them are, and changes the limits. The caller checks access first.
 package final class TableLimits: Sendable {
   /// The pairs of producers are those that are active: idle ones stay in the table until their space is needed.
-  package typealias Completion = (Result<[TableUse], BrokerError>) -> Void
+  package typealias Completion = (Result<(uses: [TableUse], isLeader: Bool), BrokerError>) -> Void
 
   /// Teams can be as many as topics, so each table shows only its fullest shares.
   private static let shownShares = 3
@@ -26,12 +26,19 @@ package final class TableLimits: Sendable {
 
   private var log: any ReplicatedLog { catalog.log }
 
+  /// Only the leader knows the teams' shares, and the use of queues and files.
+  package func showAsLeader(for caller: Caller, _ completion: @escaping Completion) {
+    guard log.termAsLeader == nil else { return show(completion) }
+    completion(.failure(catalog.gate.tailor(.notWritten(log.refusalToProduce ?? .notLeader(nil)), to: caller)))
+  }
+
   package func show(_ completion: @escaping Completion) {
     catalog.confirmEnd { [self] unconfirmed in
       guard unconfirmed == nil, let producers = log.producers, let budget = log.stateBudget else {
         return completion(.failure(unconfirmed ?? .unconfirmed(.noLeader)))
       }
       let others = otherUses(within: budget)
+      let isLeader = log.termAsLeader != nil
       let now = log.environment.time
       // It looks at every pair.
       log.environment.runBlocking { producers.protectedPairs(at: now).count }.assumeIsolated().whenComplete { pairs in
@@ -49,7 +56,7 @@ package final class TableLimits: Sendable {
           }
           tables += fullest.prefix(Self.shownShares)
         }
-        completion(.success(tables))
+        completion(.success((tables, isLeader)))
       }
     }
   }

@@ -14,12 +14,17 @@ package struct LimitService: Sendable {
   package var methods: [RPCMethod] {
     [
       .unary("/\(AdminService.name)/GetLimits", decoding: get),
+      .unary("/\(AdminService.name)/GetTableUse", decoding: getFromLeader),
       .unary("/\(AdminService.name)/SetLimits", decoding: set),
     ]
   }
 
   @Sendable private func get(_ request: Proglog_Admin_V1_GetLimitsRequest, _ call: RPCCall) {
     limits.show(answering(call))
+  }
+
+  @Sendable private func getFromLeader(_ request: Proglog_Admin_V1_GetLimitsRequest, _ call: RPCCall) {
+    limits.showAsLeader(for: call.caller, answering(call))
   }
 
   @Sendable private func set(_ request: Proglog_Admin_V1_SetLimitsRequest, _ call: RPCCall) {
@@ -35,7 +40,7 @@ package struct LimitService: Sendable {
       guard !call.isEnded else { return }
       switch result {
       case .failure(let error): call.finish(RPCStatus(error))
-      case .success(let uses):
+      case .success(let (uses, isLeader)):
         var response = Proglog_Admin_V1_LimitsResponse()
         for use in uses {
           let table = Proglog_Admin_V1_LimitsResponse.Table(use)
@@ -43,7 +48,7 @@ package struct LimitService: Sendable {
           case .producers: response.producerPairs = table
           case .groups: response.groupBytes = table
           case .transactions: response.transactionBytes = table
-          default: response.others.append(table)
+          default: if isLeader { response.others.append(table) }
           }
         }
         call.respond(with: response)

@@ -206,6 +206,19 @@ package enum Proglog_Admin_V1_Admin: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "GetTableUse" metadata.
+        package enum GetTableUse: Sendable {
+            /// Request type for "GetTableUse".
+            package typealias Input = Proglog_Admin_V1_GetLimitsRequest
+            /// Response type for "GetTableUse".
+            package typealias Output = Proglog_Admin_V1_LimitsResponse
+            /// Descriptor for "GetTableUse".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Admin"),
+                method: "GetTableUse",
+                type: .unary
+            )
+        }
         /// Namespace for "SetLimits" metadata.
         package enum SetLimits: Sendable {
             /// Request type for "SetLimits".
@@ -248,6 +261,7 @@ package enum Proglog_Admin_V1_Admin: Sendable {
             EndHold.descriptor,
             Merge.descriptor,
             GetLimits.descriptor,
+            GetTableUse.descriptor,
             SetLimits.descriptor,
             OverrideFile.descriptor
         ]
@@ -585,6 +599,29 @@ extension Proglog_Admin_V1_Admin {
         ///       already finished.
         /// - Returns: The result of `handleResponse`.
         func getLimits<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_GetLimitsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_LimitsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "GetTableUse" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > The same from the leader, which also knows the other tables and the teams' shares.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_GetLimitsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_GetLimitsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_LimitsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func getTableUse<Result>(
             request: GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>,
             serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_GetLimitsRequest>,
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_LimitsResponse>,
@@ -1133,6 +1170,40 @@ extension Proglog_Admin_V1_Admin {
             )
         }
 
+        /// Call the "GetTableUse" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > The same from the leader, which also knows the other tables and the teams' shares.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_GetLimitsRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_GetLimitsRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_LimitsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func getTableUse<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_GetLimitsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_LimitsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Admin.Method.GetTableUse.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
         /// Call the "SetLimits" method.
         ///
         /// > Source IDL Documentation:
@@ -1606,6 +1677,35 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
         }
     ) async throws -> Result where Result: Sendable {
         try await self.getLimits(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_GetLimitsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_LimitsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "GetTableUse" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > The same from the leader, which also knows the other tables and the teams' shares.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_GetLimitsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func getTableUse<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.getTableUse(
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_GetLimitsRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_LimitsResponse>(),
@@ -2134,6 +2234,39 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             metadata: metadata
         )
         return try await self.getLimits(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "GetTableUse" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > The same from the leader, which also knows the other tables and the teams' shares.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func getTableUse<Result>(
+        _ message: Proglog_Admin_V1_GetLimitsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_LimitsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_GetLimitsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.getTableUse(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -1241,7 +1241,7 @@ package nonisolated struct Proglog_Admin_V1_LimitsResponse: @unchecked Sendable 
   /// Clears the value of `transactionBytes`. Subsequent reads from it will return its default value.
   package mutating func clearTransactionBytes() {_uniqueStorage()._transactionBytes = nil}
 
-  /// The other tables, and the fullest shares of teams.
+  /// The other tables, and the fullest shares of teams. Only a leader has them.
   package var others: [Proglog_Admin_V1_LimitsResponse.Table] {
     get {_storage._others}
     set {_uniqueStorage()._others = newValue}

@@ -1,11 +1,18 @@
+import GRPCCore
 package import ProgLogAPI
 
 /// The limits of the tables of producers, groups and transactions.
 extension AdminClient {
-  /// Any node answers.
+  /// The leader answers. Up to release 0.5.0 any node does, with fewer tables.
   package func limits(at address: NodeAddress) async throws -> Proglog_Admin_V1_LimitsResponse {
     try await self.repeatable {
-      try await self.callLeader(address, changes: false) { try await $0.getLimits(.init(), options: $1) }
+      try await self.callLeader(address, changes: false) { admin, options in
+        do {
+          return try await admin.getTableUse(.init(), options: options)
+        } catch let error as RPCError where error.code == .unimplemented {
+          return try await admin.getLimits(.init(), options: options)
+        }
+      }
     }
   }
 

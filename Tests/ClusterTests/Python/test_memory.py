@@ -2,8 +2,9 @@
 
 import json
 
-from cluster import eventually
-from kafka_support import HOSTS, logctl
+from cluster import TIMEOUT, eventually
+from kafka_support import HOSTS, logctl, run
+from programs import LOGCTL
 from test_mishaps import Case
 
 # The node sees a limit of 256 MiB in both versions of cgroups, which nothing enforces.
@@ -16,7 +17,9 @@ exec "$@"
 
 
 def tables():
-    return {row["table"]: row for row in map(json.loads, logctl("cluster", "limits", "--format=json").splitlines())}
+    """Asks a follower, which must not answer by itself: it knows no shares, and neither queues nor files."""
+    command = [LOGCTL, "cluster", "limits", "--format=json", f"--addr={HOSTS[1]}:8400", f"--timeout={TIMEOUT}"]
+    return {row["table"]: row for row in map(json.loads, run(*command).splitlines())}
 
 
 class Memory(Case):
