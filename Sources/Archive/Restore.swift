@@ -9,8 +9,7 @@ package import ReplicatedState
 ///
 /// Merges since the base are carried out again and must come to the checksums that the cluster committed, unless they compress
 /// (``RepeatedMerges``). So the archive needs no file that lived between two bases, and a restore no more space than the cluster had.
-/// Of stored files it takes only the
-/// directories: the new cluster borrows their objects.
+/// It takes only the directories of stored files: the new cluster borrows their objects.
 package struct Restore: Sendable {
   package struct Timeouts: Sendable {
     /// How long the store may be out of reach at a time. Beginning again can cost hours.
