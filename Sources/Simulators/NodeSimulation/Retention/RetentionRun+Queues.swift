@@ -9,6 +9,8 @@ import SimulatorCore
 extension RetentionRun {
   /// A run has far fewer letters than these steps can send.
   private static let redriveSteps = 5
+  /// Two requests put at least one job after the first.
+  private static let firstProduces = 2
 
   func request<Value>(
     _ what: @autoclosure () -> String, queue name: String, _ right: Right = .useGroup, by user: RetentionUser,
@@ -40,6 +42,25 @@ extension RetentionRun {
       written = settings(RetentionChoices.groupSettings)
       if user.mayTrim { written.merge([ModelQueue.deadLetterSetting: "\(name).dead"]) { drawn, _ in drawn } }
     }
+    try createQueue(name, on: topic, written, by: user) {
+      likes("--delete-finished") || likes("proglog.retention.follow.queues")
+    }
+  }
+
+  /// Sets up the manual's first queue, and fails its first job. Drawn settings rarely let anything after that job go.
+  func createPlainQueue() throws {
+    let name = "emails"
+    try createTopic(name, partitions: 1, [:], by: .admin)
+    guard let topic = model.topic(named: name) else { return }
+    try createQueue(name, on: topic, [ModelQueue.deadLetterSetting: "\(name).dead"], by: .admin) { true }
+    for _ in 0..<Self.firstProduces { try produce(to: topic) }
+    try rejectOneJob(in: name)
+    try drain(name)
+  }
+
+  private func createQueue(
+    _ name: String, on topic: Int, _ written: [String: String], by user: RetentionUser, deletesFinished: () -> Bool
+  ) throws {
     try provideDeadLetterTopic(for: written, by: user)
     let source = model.contents.topics[topic].name
     let isCreated = try change(queue: name, "adds \(source) with \(Self.text(of: written)) to", by: user) {
@@ -49,7 +70,7 @@ extension RetentionRun {
     let queue = model.contents.queues[name] ?? ModelQueue(settings: ModelQueue.createdSettings.applying(written))
     model.contents.queues[name] = queue
     model.add(topic: topic, to: name, mayTrim: user.mayTrim)
-    guard likes("--delete-finished") || likes("proglog.retention.follow.queues") else { return }
+    guard deletesFinished() else { return }
     for topic in [topic, queue.deadLetterTopic.flatMap(model.topic)].compactMap(\.self) {
       try configure(topic: topic, ["proglog.retention.follow.queues": "true"], by: user)
     }

@@ -16,6 +16,10 @@ extension RetentionRun {
     guard let topic = dice.pick(topics), !(likes("log") && dice.chance(perMille: 300)) else {
       return try produceToLog()
     }
+    try produce(to: topic)
+  }
+
+  func produce(to topic: Int) throws {
     let name = model.contents.topics[topic].name
     let partition: Int = dice.below(model.contents.topics[topic].partitions.count)
     let contents = (0..<dice.within(1...4)).map { _ in anyContent() }

@@ -38,6 +38,10 @@ extension RetentionRun {
     }
   }
 
+  func rejectOneJob(in name: String) throws {
+    for job in try receive(1, from: name) { try respond(.reject, to: [job]) }
+  }
+
   /// Accepts jobs until none comes.
   func drain(_ name: String) throws {
     while case let jobs = try receive(Self.jobsPerDrain, from: name), !jobs.isEmpty { try respond(.accept, to: jobs) }

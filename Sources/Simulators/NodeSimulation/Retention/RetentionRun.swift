@@ -13,6 +13,7 @@ package final class RetentionRun {
   typealias Done<Value> = (Result<Value, BrokerError>) -> Void
 
   private static let operationsPerRun = 80...200
+  private static let plainQueuePercent = 15
 
   let site: RetentionSite
   var model: RetentionModel
@@ -32,10 +33,12 @@ package final class RetentionRun {
   var oddClockError = Duration.zero
   private var term: Term?
   private var lastSerial = 0
+  private let hasPlainQueue: Bool
 
   init(seed: UInt64, transcript: Transcript?) {
     site = RetentionSite(seed: seed, transcript: transcript)
     dice = Dice(seed: seed, stream: "users")
+    hasPlainQueue = Dice.draws("a plain queue", percent: Self.plainQueuePercent, seed: seed)
     model = RetentionModel(rules: site.drawRules(&dice), version: Int(site.cluster.settings.versions.initial.rawValue))
     let queueFactor = pick([1, 1, 3])
     for operation in RetentionOperation.allCases
@@ -72,6 +75,7 @@ package final class RetentionRun {
   private func play() throws {
     try formCluster()
     while anyTopic() == nil { try perform(.createTopic) }
+    if hasPlainQueue { try createPlainQueue() }
     if operations.contains(.createQueue), pick([true, true, false]) { try perform(.createQueue) }
     for _ in 0..<dice.within(Self.operationsPerRun) { try perform(pick(operations)) }
     if model.areDisksShort { try fillDisks() }
