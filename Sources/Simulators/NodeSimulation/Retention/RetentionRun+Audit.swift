@@ -46,6 +46,7 @@ extension RetentionRun {
     // Whatever becomes overdue meanwhile has its own chances after the next wait.
     let deadline = model.time
     for chance in 0... {
+      try noteStoredJobs()
       var judge = model
       judge.time = deadline
       guard let finding = try judge.overdue ?? judge.surplus(in: usedSpace()) else { return }

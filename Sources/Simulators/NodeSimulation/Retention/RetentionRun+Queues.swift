@@ -3,6 +3,7 @@ import GroupProtocols
 import LogFormat
 import NIOCore
 import ReplicatedState
+import Replication
 import SimulatorCore
 
 /// The users' operations on queues.
@@ -114,6 +115,20 @@ extension RetentionRun {
           topic: topic, partition: part.name.index, offset: Int(range.offsets.lowerBound.rawValue))
         try model.deliver(place, in: name, count: 1, delivery: nextSerial())
       }
+    }
+  }
+
+  /// Tells the model which finished jobs are in object storage, where no merge cuts them out.
+  func noteStoredJobs() throws {
+    for place in model.topics(.live).flatMap(model.places)
+    where model[place].removableSince != nil && !model[place].isStoredJob {
+      guard let number = try serverTopic(place.topic)?.partitions[place.partition] else { continue }
+      let server = try site.leader()
+      guard server.process.loop.enter({ server.replica.isStored(Offset(UInt64(place.offset)), of: number) }) else {
+        continue
+      }
+      model[place].isStoredJob = true
+      model.count(.finishedJobInObjectStorage)
     }
   }
 

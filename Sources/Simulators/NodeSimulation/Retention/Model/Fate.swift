@@ -10,6 +10,8 @@ enum RetentionException: String, CaseIterable {
   case letterWithoutCopy = "a dead letter without a copy is matched to its job by timestamps"
   /// Its files end at other records than the cluster's did, so it repeats only part of a later merge.
   case restoreWithOtherCodec = "a restore with another codec keeps records that a merge had removed"
+  /// It goes only when its partition's start passes it.
+  case finishedJobInObjectStorage = "a finished job in object storage waits for the records before it"
   /// The backup must still be restorable from there, and nothing erases it.
   case backupInFormerFolder = "an outage of the store has left a backup from before version 5 in a former folder"
 }

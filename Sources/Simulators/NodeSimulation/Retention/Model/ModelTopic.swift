@@ -48,6 +48,8 @@ struct ModelRecord {
   var grounds: Grounds?
   /// Since then it has been a finished job that nothing needs, in a cluster version that can remove it anywhere.
   var removableSince: Timeline.Point?
+  /// It is such a job, and its file is in object storage.
+  var isStoredJob = false
   /// A redrive may have sent this letter back.
   var wasSentBack = false
   /// Its producer's clock was wrong.

@@ -127,7 +127,7 @@ extension RetentionModel {
       return "compaction"
     }
     // In a compacted topic, an older value of the key would come back.
-    if !topic.rules.compacts, topic.rules.followsQueues, let since = record.removableSince,
+    if !topic.rules.compacts, topic.rules.followsQueues, !record.isStoredJob, let since = record.removableSince,
       isOverdue(rules.erasureMargin, since: since),
       hasOutlived((topic.rules.age ?? .zero) + rules.erasureMargin / 2, record)
     {
