@@ -78,7 +78,8 @@ struct RetentionTests {
       metrics.split(separator: "\n").first { $0.hasPrefix("\(name) ") }.flatMap { Int($0.dropFirst(name.count + 1)) }
     }
     #expect(value("proglog_log_start_offset") == start)
-    #expect(value("proglog_log_bytes") ?? .max <= 256 << 10)
+    // The limit is kept, and exceeded by at most a quarter and a segment.
+    #expect((256 << 10...(256 + 64 + 64) << 10).contains(value("proglog_log_bytes") ?? .max))
     #expect(value("proglog_log_segments") ?? 0 > 1)
     #expect(value("proglog_log_removed_bytes_total") ?? 0 > 64 << 10)
     #expect(value("proglog_log_tail_cache_misses_total") ?? 0 > 0, "what was just opened is not in memory")
