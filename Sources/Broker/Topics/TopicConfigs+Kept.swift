@@ -87,18 +87,19 @@ extension TopicConfigs {
   }
 
   /// Describes how the setting differs from Kafka's, or returns nil if it works as in Kafka.
-  package static func documentation(of name: String, largestBatch: String) -> String? {
+  package static func documentation(of name: String, in settings: TopicSettings, largestBatch: String) -> String? {
     switch name {
     case Name.largestBatch: "Applies up to the cluster's limit of \(largestBatch) bytes."
-    case TopicSettings.segmentTimeName:
+    case TopicSettings.segmentTimeName where hasEffect(name, in: settings):
       "A small compacted partition in a quiet cluster is compacted after this time. It has no other effect."
     case Name.minimumInSync: "Without effect: every write waits for a quorum of the voters."
-    default: hasEffect(name) ? nil : "Without effect: ProgLog only keeps the value."
+    default: hasEffect(name, in: settings) ? nil : "Without effect: ProgLog only keeps the value."
     }
   }
 
-  package static func hasEffect(_ name: String) -> Bool {
-    hasField(name) || TopicConfig.schemaChecks[name] != nil
+  package static func hasEffect(_ name: String, in settings: TopicSettings) -> Bool {
+    if name == TopicSettings.segmentTimeName { return settings.needsKeys && settings.written[name] != nil }
+    return hasField(name) || TopicConfig.schemaChecks[name] != nil
       || [
         Name.largestBatch, Name.timestampType, Name.timestampBefore, Name.timestampAfter, Name.timestampDifference,
         Name.takesDeadLetters, Name.followsQueues,

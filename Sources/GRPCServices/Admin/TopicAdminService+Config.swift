@@ -21,7 +21,7 @@ extension TopicAdminService {
             try topic(named: name, for: call.caller).settings
           }
         let entries = broker.configs(of: settings, in: retention).sorted { $0.name < $1.name }
-        return .with { $0.settings = entries.map(message) }
+        return .with { $0.settings = entries.map { message(of: $0, in: settings) } }
       }
     }
   }
@@ -44,7 +44,7 @@ extension TopicAdminService {
     }
   }
 
-  private func message(of entry: TopicConfigs.Entry) -> Description.Setting {
+  private func message(of entry: TopicConfigs.Entry, in settings: TopicSettings) -> Description.Setting {
     var message = Description.Setting()
     message.name = entry.name
     message.value = entry.value
@@ -54,8 +54,8 @@ extension TopicAdminService {
       case .cluster: .cluster
       case .byDefault: .default
       }
-    message.effective = TopicConfigs.hasEffect(entry.name)
-    message.note = TopicConfigs.documentation(of: entry.name, largestBatch: broker.largestBatch) ?? ""
+    message.effective = TopicConfigs.hasEffect(entry.name, in: settings)
+    message.note = TopicConfigs.documentation(of: entry.name, in: settings, largestBatch: broker.largestBatch) ?? ""
     return message
   }
 

@@ -188,6 +188,8 @@ class Topics(unittest.TestCase):
         self.assertEqual(own(), {"segment.ms": "5"})
         self.assertRegex(logctl("topics describe set --all"), r"(?s)as the cluster \(7d\).*\nretention.ms +604800000 \(7d\) +cluster")
         self.assertIn("as the cluster\n\nPARTITION", logctl("topics describe set"))
+        logctl("topics create tutorial --cleanup compact")
+        self.assertIn("is compacted after this time", attempt("topics alter tutorial -c segment.ms=5")[1])
 
     def test_a_reader_describes_without_the_settings_and_cannot_trim(self):
         add_acls(acl(issue("rita"), "Read", "topic", "orders"))

@@ -36,13 +36,15 @@ extension KafkaHandlers {
     if hasGroupSettings(resource) {
       return try configs(ofGroup: resource.name, withDocumentation: withDocumentation, call)
     }
+    let topic = resource.type == ConfigResource.topic ? catalog.lookUp(resource.name) : nil
     return try configs(of: resource, in: catalog, call).map { config in
       .with {
         ($0.entry.name, $0.entry.value) = (config.name, config.value)
         $0.isReadOnly = resource.type != ConfigResource.topic
         ($0.type, $0.source) = (config.type, config.source.code)
-        if withDocumentation, keepsSettings, resource.type == ConfigResource.topic {
-          $0.documentation = TopicConfigs.documentation(of: config.name, largestBatch: broker.largestBatch)
+        if withDocumentation, keepsSettings, let topic {
+          $0.documentation = TopicConfigs.documentation(
+            of: config.name, in: topic.settings, largestBatch: broker.largestBatch)
         }
       }
     }
