@@ -46,8 +46,8 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var stateBudget: StateBudget? { get }
   /// On a leader, each team's use of the table of producers.
   var producerShares: [TableUse] { get }
-  /// Tells the ``stateBudget`` what the queues' coordinator has charged.
-  func noteQueueBytes(_ bytes: Int)
+  /// Tells the ``stateBudget`` what the queues' coordinator has charged, and how much of it for queues and partitions.
+  func noteQueueBytes(_ bytes: Int, forRows rowBytes: Int)
 
   /// On a leader, the topics with all changes that are in flight; elsewhere ``topics``. A change that is computed from a topic's
   /// settings must start from these, or it undoes the change before it.

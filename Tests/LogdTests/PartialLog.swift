@@ -53,7 +53,7 @@ extension PartialLog {
   var limits: StateLimits { .version2 }
   var stateBudget: StateBudget? { nil }
   var producerShares: [TableUse] { [] }
-  func noteQueueBytes(_ bytes: Int) {}
+  func noteQueueBytes(_ bytes: Int, forRows rowBytes: Int) {}
 
   func committed<Table: ReplicatedTable>(_ table: Table.Type) -> Table? { nil }
   func proposed<Table: ReplicatedTable>(_ table: Table.Type) -> Table? { nil }

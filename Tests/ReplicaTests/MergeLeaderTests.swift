@@ -151,6 +151,17 @@ import Testing
     #expect(limits.wantedFrom == LogIndex(wantedFrom))
   }
 
+  @Test("sorting waits for a voter that is away, unless memory for files is short", arguments: [false, true])
+  mutating func sorting(needsFewerRuns: Bool) throws {
+    var observation = try observe()
+    observation.needsFewerRuns = needsFewerRuns
+    for peer in Self.peers { observation.reports[peer]?.freeBytes = 10_000 * Self.mebibyte }
+    for peer in Self.peers { observation.reports[peer]?.diskBytes = 10_000 * Self.mebibyte }
+    observation.reports[Self.peers[2]] = nil
+    let limits = try request(observation).limits
+    #expect(limits.allowsSorting == needsFewerRuns)
+  }
+
   @Test(
     "a leader that lacks files hands over to a member that has all, if there is one",
     arguments: [([true, true], "hand over to b"), ([false, true], "hand over to c"), ([false, false], "plan")])

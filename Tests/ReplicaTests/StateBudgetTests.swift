@@ -13,6 +13,7 @@ import Testing
     var state = DerivedState()
     var mebibytes: Int? = 256
     var fileBytes = 0
+    var now = time
     private var index: UInt64 = 0
 
     init() { append([RecordBatch(clusterVersion: .version5)]) }
@@ -34,7 +35,7 @@ import Testing
     mutating func submit(_ command: Command) -> Bool {
       var context = Command.Context(
         state: state, committedVersion: .version5, refusal: nil, unproposedEntries: [], hasUnproposedRecords: false,
-        time: time, maximumEntryBytes: 1 << 20)
+        time: now, maximumEntryBytes: 1 << 20)
       context.budget = budget
       guard let plan = try? command.plan(in: context, status: { preconditionFailure("no command needs it") }()),
         case .success = plan.answer
@@ -112,6 +113,27 @@ import Testing
     leader.mebibytes = 256
     #expect(leader.commit(400) == false)
     #expect(!leader.budget.refusesRecords && !leader.budget.needsFewerRuns)
+  }
+
+  @Test(arguments: [256, 512])
+  func `Queues that were admitted with more memory can deliver jobs, but only so many`(mebibytes: Int) {
+    var sizes = TableSizes(Leader().state)
+    sizes.queueRowBytes = 54_000 * 512
+    sizes.queueBytes = sizes.queueRowBytes
+    let budget = StateBudget(sizes, smallest: StateBudget.Voter(name: "b", memoryBytes: mebibytes << 20))
+    #expect((1 << 20..<8 << 20).contains(budget.limit(of: .queues, for: .existingRows) - sizes.queueBytes))
+    #expect((budget.limit(of: .queues) < sizes.queueBytes) == (mebibytes == 256))
+  }
+
+  @Test func `Less memory evicts no more transactional IDs than a request adds`() {
+    var leader = Leader()
+    leader.mebibytes = nil
+    for number in 0..<400 { #expect(leader.startProducer(number) == true) }
+    leader.mebibytes = 256
+    #expect(leader.budget.limit(of: .transactions) < leader.state.transactions.byteCount * 3 / 4)
+    leader.now = Self.time.advanced(by: .seconds(3600))
+    #expect(leader.startProducer(400) == true)
+    #expect(leader.state.transactions.sessions.count >= 399)
   }
 
   @Test func `The limit on producer pairs is lowered once they fill their part, and never below their number`() throws {

@@ -14,6 +14,8 @@ final class ActiveQueue {
   var settings = GroupSettings()
   var team = GroupUsage.Team.anonymous
   var chargedBytes = 0
+  /// The part of that charge which is not for records.
+  var rowBytes = 0
   /// Kafka's share consumers, and the bytes that a team is charged for them.
   var members = ShareGroup()
   var memberCharge = (team: GroupUsage.Team.anonymous, bytes: 0)

@@ -17,6 +17,7 @@ final class QueueQuota {
   private let limiter: UsageLimiter?
   private let reports: GroupReports
   private var usage = GroupUsage()
+  private var rowBytes = 0
 
   init(log: any ReplicatedLog, limiter: UsageLimiter?, memory: MemoryShare, logger: Logger) {
     (self.log, self.limiter, reports) = (log, limiter, GroupReports(logger: logger))
@@ -35,19 +36,22 @@ final class QueueQuota {
 
   func clear() {
     reports.clear(now: log.environment.now)
-    log.noteQueueBytes(0)
+    log.noteQueueBytes(0, forRows: 0)
   }
 
   /// - Parameter stored: nil: the group is gone.
   func count(_ queue: ActiveQueue, _ stored: QueueTable.Group?) {
+    rowBytes -= queue.rowBytes
+    queue.rowBytes = 0
     charge(bytes: -queue.chargedBytes, to: queue)
     guard let stored else { return }
     queue.team = usage.team(of: queue.name, user: queue.user)
     let records = stored.partitions.reduce(0) {
       $0 + min(queue.partitions[$1.key]?.chargedRecords ?? $1.value.unfinished.recordCount, usage.tableBytes)
     }
-    charge(
-      bytes: Self.groupBytes + stored.partitions.count * Self.partitionBytes + records * Self.recordBytes, to: queue)
+    queue.rowBytes = Self.groupBytes + stored.partitions.count * Self.partitionBytes
+    rowBytes += queue.rowBytes
+    charge(bytes: queue.rowBytes + records * Self.recordBytes, to: queue)
   }
 
   func charge(records: Int, to queue: ActiveQueue) {
@@ -59,7 +63,7 @@ final class QueueQuota {
     guard bytes != 0 else { return }
     queue.chargedBytes += bytes
     usage.adjust(by: bytes, in: .queues, for: queue.team)
-    log.noteQueueBytes(usage.total(in: .queues))
+    log.noteQueueBytes(usage.total(in: .queues), forRows: rowBytes)
   }
 
   func countMembers(of queue: ActiveQueue) {

@@ -75,7 +75,7 @@ extension Command {
       let growth: StateBudget.Growth = if case .transaction(_, .start) = self { .newRows } else { .existingRows }
       state.assumeLimits(
         groupBytes: budget.limit(of: .groups, for: .existingRows),
-        transactionBytes: budget.limit(of: .transactions, for: growth))
+        transactionBytes: budget.transactionBytes(for: growth))
     }
     switch self {
     case .topic(let change): return try Self.plan(change, state, context)

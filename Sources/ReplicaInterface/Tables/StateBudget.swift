@@ -69,6 +69,11 @@ package struct StateBudget: Sendable {
     return limits
   }
 
+  /// Returns the size beyond which a request evicts idle transactional IDs. Less memory evicts no more than the request adds.
+  func transactionBytes(for growth: Growth) -> Int {
+    min(max(limit(of: .transactions, for: growth), sizes.used(of: .transactions)), sizes.limits.transactionBytes)
+  }
+
   /// Whether more records would need more memory than there is.
   package var refusesRecords: Bool { sizes.fileBytes > 0 && sizes.fileBytes >= limit(of: .files) }
 
@@ -77,8 +82,10 @@ package struct StateBudget: Sendable {
 
   /// A sentence for the status, if memory keeps a table from growing or soon will. That of producers is always filling up.
   package var problem: String? {
-    let full = BoundedTable.allCases.filter {
-      $0 != .producers && memoryLimit(of: $0) != nil && use(of: $0).fullness >= Self.warningFullness
+    guard let pool = parts?.pool else { return nil }
+    let full = BoundedTable.allCases.filter { table in
+      let warning = Double(memoryBytes(allowedFor: table, .newRows, sharing: pool)) * Self.warningFullness
+      return table != .producers && memoryLimit(of: table) != nil && Double(sizes.memoryBytes(of: table)) >= warning
     }
     guard !full.isEmpty else { return nil }
     return "little or no memory is left for \(full.map(\.rawValue).joined(separator: " and ")): \(remedy)"
@@ -91,18 +98,24 @@ package struct StateBudget: Sendable {
 
   /// Returns nil unless memory allows less than the table's own limit.
   func memoryLimit(of table: BoundedTable, for growth: Growth = .newRows) -> Int? {
+    guard let (pairs, pool) = parts else { return nil }
+    let limit =
+      table == .producers ? pairs : size(of: table, thatTakes: memoryBytes(allowedFor: table, growth, sharing: pool))
+    return limit < sizes.limit(of: table) ?? .max ? limit : nil
+  }
+
+  /// The pairs that producers may have, and the bytes that the other tables share.
+  private var parts: (pairs: Int, pool: Int)? {
     guard let smallest else { return nil }
     let usable = max(smallest.memoryBytes, MemoryShare.leastBytes) - Self.fixedBytes
     let budget = usable - usable / Self.cacheShare
     let pairBytes = TableSizes.memoryBytes(perUnitOf: .producers)
     let pairs = max(
       budget / Self.producersShare / pairBytes, StateLimits.version2.producerPairs, sizes.used(of: .producers))
-    let pool = budget - min(pairs, sizes.limits.producerPairs, budget / 2 / pairBytes) * pairBytes
-    let limit = table == .producers ? pairs : limit(of: table, for: growth, sharing: pool)
-    return limit < sizes.limit(of: table) ?? .max ? limit : nil
+    return (pairs, budget - min(pairs, sizes.limits.producerPairs, budget / 2 / pairBytes) * pairBytes)
   }
 
-  private func limit(of table: BoundedTable, for growth: Growth, sharing pool: Int) -> Int {
+  private func memoryBytes(allowedFor table: BoundedTable, _ growth: Growth, sharing pool: Int) -> Int {
     var others = 0
     for other in BoundedTable.allCases where other != table && other != .producers {
       others += sizes.memoryBytes(of: other)
@@ -110,7 +123,13 @@ package struct StateBudget: Sendable {
     let least = pool / (table == .files ? Self.leastShareOfFiles : Self.leastShare)
     var allowed = max(growth == .newRows ? TeamShare.limit(of: pool - others) : pool - others, least)
     if table == .transactions { allowed = min(allowed, pool / Self.transactionsShare) }
-    if growth == .existingRows { allowed += pool / Self.overdraftShare }
+    guard growth == .existingRows else { return allowed }
+    // Rows that were admitted with more memory need room to work in, because nothing else would free theirs.
+    let rows = sizes.memoryBytes(ofRowsIn: table)
+    return max(allowed, rows + rows / 2) + pool / Self.overdraftShare
+  }
+
+  private func size(of table: BoundedTable, thatTakes allowed: Int) -> Int {
     let used = sizes.used(of: table)
     let taken = sizes.memoryBytes(of: table)
     guard taken > allowed else { return used + (allowed - taken) / TableSizes.memoryBytes(perUnitOf: table) }

@@ -14,6 +14,8 @@ package struct TableSizes: Sendable {
   private let schemaBytes: Int
   /// The leader replaces the encoded size by what it charges the queues, which includes their running jobs.
   package var queueBytes: Int
+  /// The part of those charges that is for queues and their partitions, which finishing jobs does not free.
+  package var queueRowBytes = 0
   /// Only the leader's survey knows this.
   package var fileBytes = 0
 
@@ -55,15 +57,20 @@ package struct TableSizes: Sendable {
   }
 
   package func memoryBytes(of table: BoundedTable) -> Int {
-    // A row takes several hundred bytes in each copy, however short its encoding is.
-    let rowBytes =
-      switch table {
-      case .groups: groups.count * 768
-      case .transactions: transactions.count * 1280
-      case .partitions: topics.count * 1024
-      case .producers, .queues, .access, .schemas, .files: 0
-      }
-    return rowBytes + used(of: table) * Self.memoryBytes(perUnitOf: table)
+    let contents = used(of: table) - (table == .queues ? queueRowBytes : 0)
+    return memoryBytes(ofRowsIn: table) + contents * Self.memoryBytes(perUnitOf: table)
+  }
+
+  /// A row takes several hundred bytes in each copy, however short its encoding is.
+  func memoryBytes(ofRowsIn table: BoundedTable) -> Int {
+    switch table {
+    case .groups: groups.count * 768
+    case .transactions: transactions.count * 1280
+    case .partitions: topics.count * 1024
+    // The charge is that of one copy.
+    case .queues: queueRowBytes * 3
+    case .producers, .access, .schemas, .files: 0
+    }
   }
 
   static func memoryBytes(perUnitOf table: BoundedTable) -> Int {

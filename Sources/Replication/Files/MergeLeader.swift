@@ -270,7 +270,9 @@ package struct MergeLeader: Sendable {
     failures.restrict(&limits, at: now)
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
     limits.allowsSorting = observation.members.voters.allSatisfy { voter in
-      guard let report = observation.reports[voter], !observation.refusing.contains(voter) else { return false }
+      // Without sorting, the memory for files would fill during a voter's outage, and producers would be refused.
+      guard let report = observation.reports[voter] else { return observation.needsFewerRuns }
+      guard !observation.refusing.contains(voter) else { return false }
       let own = DiskSpace(
         freeBytes: report.freeBytes, totalBytes: report.diskBytes, segmentBytes: settings.segmentBytes)
       return own.allowsSorting && report.lackingFileCount == 0

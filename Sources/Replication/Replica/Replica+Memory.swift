@@ -8,6 +8,7 @@ import ReplicatedState
 struct MemoryState {
   var smallestVoter: StateBudget.Voter?
   var queueBytes = 0
+  var queueRowBytes = 0
   var fileBytes = 0
   /// These two are as of the last review.
   var refusal: ProducerRefusal?
@@ -19,11 +20,15 @@ extension Replica {
   package var stateBudget: StateBudget? {
     guard var sizes = state.views.proposed.sizes else { return nil }
     sizes.queueBytes = max(sizes.queueBytes, state.memory.queueBytes)
+    sizes.queueRowBytes = state.memory.queueRowBytes
     sizes.fileBytes = state.memory.fileBytes
     return StateBudget(sizes, smallest: state.memory.smallestVoter)
   }
 
-  package func noteQueueBytes(_ bytes: Int) { state.memory.queueBytes = bytes }
+  package func noteQueueBytes(_ bytes: Int, forRows rowBytes: Int) {
+    state.memory.queueBytes = bytes
+    state.memory.queueRowBytes = rowBytes
+  }
 
   package var producerShares: [TableUse] { state.quota.uses }
 
@@ -50,7 +55,8 @@ extension Replica {
     let budget = state.isLeader ? stateBudget : nil
     state.quota.memoryLimit = stateBudget?.limit(of: .producers) ?? .max
     state.reports.tables.record(budget, activePairs: state.quota.activePairs)
-    state.memory.refusal = budget.flatMap { $0.refusesRecords ? .memoryFull($0.remedy) : nil }
+    let hold = retentionStatus.isHeld ? "; merges free none of it while retention is held" : ""
+    state.memory.refusal = budget.flatMap { $0.refusesRecords ? .memoryFull($0.remedy + hold) : nil }
     let problem = budget?.problem
     if let problem, problem != state.memory.problem {
       logger.warning("tables are running out of memory", metadata: ["why": "\(problem)"])
