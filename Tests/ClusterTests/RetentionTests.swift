@@ -79,7 +79,8 @@ struct RetentionTests {
     }
     #expect(value("proglog_log_start_offset") == start)
     // The limit is kept, and exceeded by at most a quarter and a segment.
-    #expect((256 << 10...(256 + 64 + 64) << 10).contains(value("proglog_log_bytes") ?? .max))
+    let kibibytes: Int = (value("proglog_log_bytes") ?? .max) / 1024
+    #expect(kibibytes >= 256 && kibibytes <= 384)
     #expect(value("proglog_log_segments") ?? 0 > 1)
     #expect(value("proglog_log_removed_bytes_total") ?? 0 > 64 << 10)
     #expect(value("proglog_log_tail_cache_misses_total") ?? 0 > 0, "what was just opened is not in memory")

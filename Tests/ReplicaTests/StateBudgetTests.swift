@@ -121,7 +121,8 @@ import Testing
     sizes.queueRowBytes = 54_000 * 512
     sizes.queueBytes = sizes.queueRowBytes
     let budget = StateBudget(sizes, smallest: StateBudget.Voter(name: "b", memoryBytes: mebibytes << 20))
-    #expect((1 << 20..<8 << 20).contains(budget.limit(of: .queues, for: .existingRows) - sizes.queueBytes))
+    let freeMebibytes: Int = (budget.limit(of: .queues, for: .existingRows) - sizes.queueBytes) >> 20
+    #expect(freeMebibytes >= 1 && freeMebibytes < 8)
     #expect((budget.limit(of: .queues) < sizes.queueBytes) == (mebibytes == 256))
   }
 
