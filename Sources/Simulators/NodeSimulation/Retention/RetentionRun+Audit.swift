@@ -47,6 +47,7 @@ extension RetentionRun {
     let deadline = model.time
     for chance in 0... {
       try noteStoredJobs()
+      try noteCompactedJobs()
       var judge = model
       judge.time = deadline
       guard let finding = try judge.overdue ?? judge.surplus(in: usedSpace()) else { return }

@@ -132,6 +132,28 @@ extension RetentionRun {
     }
   }
 
+  /// Tells the model which finished jobs are first in a compacted partition, but wait for a job whose record is gone.
+  func noteCompactedJobs() throws {
+    for topic in model.topics(.live) where model.contents.topics[topic].rules.compacts {
+      guard model.contents.topics[topic].rules.followsQueues, let numbers = try serverTopic(topic)?.partitions else {
+        continue
+      }
+      let server = try site.leader()
+      for (partition, records) in model.contents.topics[topic].partitions.enumerated() {
+        guard let first = records.firstIndex(where: \.isPresent) else { continue }
+        let place = RecordPlace(topic: topic, partition: partition, offset: first)
+        let start = server.process.loop.enter { server.replica.topics?.partition(numbers[partition])?.startOffset }
+        let waits = (min(first, start.map { Int($0.rawValue) } ?? first)..<first).contains {
+          !model.isSurelyFinished(RecordPlace(topic: topic, partition: partition, offset: $0))
+        }
+        if waits, model.isSurelyFinished(place), !model[place].followsCompactedJob {
+          model.count(.finishedJobAfterCompactedJob)
+        }
+        model[place].followsCompactedJob = waits
+      }
+    }
+  }
+
   private func anyTopic(of name: String) -> Int? {
     dice.pick(model.topics(.live).filter { model.contents.queues[name]?.topics[$0] != nil })
   }

@@ -12,6 +12,8 @@ enum RetentionException: String, CaseIterable {
   case restoreWithOtherCodec = "a restore with another codec keeps records that a merge had removed"
   /// It goes only when its partition's start passes it.
   case finishedJobInObjectStorage = "a finished job in object storage waits for the records before it"
+  /// The start cannot pass a skipped or unfinished job, even if compaction has removed its record.
+  case finishedJobAfterCompactedJob = "a finished job waits for an earlier one that compaction has removed"
   /// The backup must still be restorable from there, and nothing erases it.
   case backupInFormerFolder = "an outage of the store has left a backup from before version 5 in a former folder"
 }

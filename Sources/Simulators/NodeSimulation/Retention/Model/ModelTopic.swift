@@ -50,6 +50,8 @@ struct ModelRecord {
   var removableSince: Timeline.Point?
   /// It is such a job, and its file is in object storage.
   var isStoredJob = false
+  /// A job before it is not finished, and its partition's start stays there though compaction has removed the record.
+  var followsCompactedJob = false
   /// A redrive may have sent this letter back.
   var wasSentBack = false
   /// Its producer's clock was wrong.

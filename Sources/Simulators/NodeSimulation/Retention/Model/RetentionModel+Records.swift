@@ -138,7 +138,8 @@ extension RetentionModel {
       return nil
     }
     if topic.rules.followsQueues {
-      return isSurelyFinished(place) && hasOutlived(topic.rules.age ?? .zero, record) ? "finished jobs" : nil
+      guard isSurelyFinished(place), !record.followsCompactedJob else { return nil }
+      return hasOutlived(topic.rules.age ?? .zero, record) ? "finished jobs" : nil
     }
     if let age = topic.rules.age ?? rules.age, hasOutlived(age, record) { return "retention by age" }
     if topic.rules.sharesClusterBytes, let limit = rules.bytes, hasOutlived(.zero, record), time.now.clockChanges == 0 {
