@@ -176,10 +176,14 @@ def test_a_job_that_keeps_finished_ones_is_named_early_with_a_remedy_that_works(
         assert len(node.log_lines("finished jobs are filling the disk")) == 1
 
 
-def test_jobs_behind_a_dead_letter_are_named_in_version_5(start):
-    node = start("--initial-cluster-version=5", "--erase-within=10s")
+@pytest.mark.parametrize(("version", "cleanup"), [(5, "delete"), (6, "compact,delete")])
+def test_jobs_that_stay_behind_a_dead_letter_are_named(start, monkeypatch, version, cleanup):
+    monkeypatch.setenv("PROGLOG_UNRELEASED_VERSION", "1")
+    node = start(f"--initial-cluster-version={version}", "--erase-within=10s")
+    node.logctl("topics", "create", "emails", f"--config=cleanup.policy={cleanup}")
     queue = create(node, "emails", "--delete-finished")
-    node.produce("emails", *range(20))
+    for number in range(20):
+        node.produce("emails", number, key=f"key {number}")
     queue.settle(queue.take(), "reject")
     queue.settle(queue.take(19))
     cause = 'the job at offset 0 is a dead letter of queue "emails"'
