@@ -130,6 +130,8 @@ extension RetentionRun {
     site.services.foreignBytes = fills ? pick(Self.foreignKibibytes) << 10 : 0
     note("another process has \(site.services.foreignBytes) bytes of each disk")
     model.areDisksShort = true
+    // The leader asks for free space at most once a second, so its next look for work may come too early.
+    if !fills { try site.run(for: Self.settlingTime) }
     try settle()
     model.areDisksShort = fills
   }
