@@ -32,7 +32,7 @@ package struct MethodPermissions: Sendable {
           "GetStatus": .status, "Bootstrap": .admin, "Join": .join, "AddMember": .admin, "PromoteMember": .admin,
           "DemoteMember": .admin, "RemoveMember": .admin, "TransferLeadership": .admin, "Recover": .admin,
           "RaiseVersion": .admin, "SetHold": .admin, "EndHold": .admin, "Merge": .admin, "GetLimits": .status,
-          "GetTableUse": .status, "SetLimits": .admin, "OverrideFile": .admin,
+          "GetTableUse": .status, "SetLimits": .admin, "OverrideFile": .admin, "AcceptLoss": .admin,
         ])
       + methods(
         of: "log.v2.Log",

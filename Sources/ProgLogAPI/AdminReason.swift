@@ -34,6 +34,8 @@ package enum AdminReason: String, CaseIterable, Sendable {
   case versionRefused = "VERSION_REFUSED"
   /// Retention and merges are on hold.
   case held = "HELD"
+  /// A member has records whose loss was to be accepted.
+  case copiesExist = "COPIES_EXIST"
   /// With `field`, its name in the request.
   case invalidField = "INVALID_FIELD"
 }

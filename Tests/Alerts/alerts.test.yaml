@@ -172,6 +172,7 @@ tests:
       - {series: 'proglog_merged_lacking_files{pod="new"}', values: 9x20}
       - {series: 'proglog_merged_fetched_bytes_total{pod="new"}', values: 0+1000x20}
       - {series: 'proglog_merged_lacking_files{pod="lost"}', values: 1x20}
+      - {series: 'proglog_log_lost_entries{pod="oldest"}', values: 7x20}
     promql_expr_test:
       - eval_time: 20m
         expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
@@ -179,6 +180,7 @@ tests:
           - {labels: '{alertname="ProgLogDiskCorruptsData", pod="repaired"}', value: 1}
           - {labels: '{alertname="ProgLogDataDamaged", pod="stays"}', value: 1}
           - {labels: '{alertname="ProgLogDataDamaged", pod="lost"}', value: 1}
+          - {labels: '{alertname="ProgLogDataDamaged", pod="oldest"}', value: 1}
   - name: a team's groups come near their share, and are refused
     interval: 1m
     input_series:

@@ -13,6 +13,14 @@ import Testing
     #expect([384, 383, 256, 255].map { space(free: $0, of: 1024).pressure } == [.ample, .low, .low, .short])
   }
 
+  @Test func `Without merges two segments stay free, or a sixteenth of a small disk, of which the reserve is two thirds`() {
+    let spaces = ([10_000, 1024, 64, 24] as [UInt64]).map {
+      DiskSpace(freeBytes: $0 << 20, totalBytes: $0 << 20, segmentBytes: 64 << 20, needsMerges: false)
+    }
+    #expect(spaces.map { $0.requiredBytes >> 20 } == [128, 64, 8, 6])
+    #expect(spaces.map { $0.reserveBytes(largestFileBytes: 0, preallocationBytes: 0) >> 20 } == [85, 42, 5, 4])
+  }
+
   @Test func `The reserve alone lets a merge write a segment, or three quarters of a file`() {
     func reserve(of total: UInt64, largestFile: UInt64 = 0) -> UInt64 {
       space(free: total, of: total).reserveBytes(largestFileBytes: largestFile << 20, preallocationBytes: 8 << 20) >> 20

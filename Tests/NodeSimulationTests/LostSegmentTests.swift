@@ -54,7 +54,7 @@ struct LostSegmentTests {
       let log = try #require(node.server?.log)
       let state = CommittedState(log.derivedState, end: log.flushedEnd)
       #expect(try inspector.lostOldestSegments(of: state) { _, _, _ in Term(1) }?.kind == .damage)
-      #expect(try inspector.lostOldestSegments(of: state) { _, _, _ in nil }?.kind == .note)
+      #expect(try inspector.lostOldestSegments(of: state) { _, _, _ in nil }?.kind == .damage)
     }
   }
 
@@ -75,34 +75,97 @@ struct LostSegmentTests {
     }
   }
 
-  @Test func `Missing records of the topic log count as lost only while retention would keep them`() throws {
-    try RetentionLab(.newest, nodes: 1).use { lab in
+  private func reviewLoss(in lab: RetentionLab, acceptingBefore end: LogIndex? = nil) throws -> LossReview {
+    var review: LossReview?
+    try lab.control { $0.reviewLoss(acceptingBefore: end).assumeIsolated().whenSuccess { review = $0 } }
+    try lab.run { review != nil }
+    return try #require(review)
+  }
+
+  private func isHealthy(_ lab: RetentionLab) -> Bool {
+    lab.cluster.nodes.allSatisfy { lab.status(of: $0)?.problem == nil && $0.server?.log.merged.lacking.isEmpty == true }
+  }
+
+  @Test(arguments: [VersionPlan(.log), .newest])
+  func `A reader keeps the last copy of the topic log, and cannot be removed`(versions: VersionPlan) throws {
+    try RetentionLab(versions, nodes: 2).use { lab in
+      let reader = try lab.follower()
+      let voter = try #require(lab.cluster.nodes.firstIndex { $0 !== reader })
+      try lab.change(.demote(NodeID(reader.name))).get()
       try writeLog(in: lab)
-      try removeOldestSegments(of: [0], in: lab)
-      let log = try #require(lab.cluster.nodes[0].server?.log)
-      let later = Ages(at: log.derivedState.maximumAppendTime.advanced(by: .seconds(100)))
-      let bytes = try log.segments(ages: later).reduce(0) { $0 + $1.bytes }
-      func lacksRecords(from offset: Offset = Offset(0), _ policy: RetentionPolicy) throws -> Bool {
-        try log.lacksRecords(from: offset, keptBy: policy, ages: later)
-      }
-      #expect(try lacksRecords(RetentionPolicy()))
-      #expect(try lacksRecords(RetentionPolicy(maximumBytes: 10 * bytes, maximumAge: .seconds(1000))))
-      #expect(try !lacksRecords(RetentionPolicy(maximumAge: .seconds(50))))
-      #expect(try !lacksRecords(RetentionPolicy(maximumBytes: bytes)))
-      #expect(try !lacksRecords(from: log.start.nextOffset, RetentionPolicy()))
+      try removeOldestSegments(of: [voter], in: lab)
+      try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("cluster promote \(reader.name)") == true }
+      try lab.letRetentionRun()
+      #expect(lab.state?.retainedFrom == Offset(0) && reader.server?.log.startOffset == Offset(0))
+      #expect(throws: ChangeRefusal.self) { try lab.change(.remove(NodeID(reader.name))).get() }
+      #expect(try reviewLoss(in: lab).outcome == .copiesExist(on: [reader.name]))
+
+      try lab.change(.promote(NodeID(reader.name))).get()
+      try lab.run { lab.cluster.leader === reader }
+      guard lab.state?.clusterVersion != .log else { return }
+      try lab.run { isHealthy(lab) }
+      let first = try lab.cluster.nodes[voter].server?.log.read(from: Offset(0), maximumBytes: 1).first
+      #expect(first?.baseOffset == Offset(0))
     }
   }
 
-  @Test func `Missing records of other topics count as lost before the first plan, whatever the policy`() throws {
-    try RetentionLab(.newest, nodes: 1).use { lab in
-      _ = try lab.leader()
-      let unplanned = try #require(lab.state)
-      try #require(unplanned.topics.neededFrom == LogIndex(0))
-      _ = try loseSegments(of: [0], in: lab)
-      let log = try #require(lab.cluster.nodes[0].server?.log)
-      let later = Ages(at: log.derivedState.maximumAppendTime.advanced(by: .seconds(100)))
-      let expiring = RetentionPolicy(maximumAge: .seconds(1))
-      #expect(try log.lacksRetainedRecords(of: unplanned, keptBy: expiring, ages: later))
+  @Test(arguments: [VersionPlan(.log), .newest], [1, 3])
+  func `The topic log starts after a loss only when an administrator accepts it`(
+    versions: VersionPlan, nodes: Int
+  ) throws {
+    try RetentionLab(versions, nodes: nodes).use { lab in
+      try writeLog(in: lab)
+      #expect(try reviewLoss(in: lab).outcome == .nothingLost)
+      try removeOldestSegments(of: Array(0..<nodes), in: lab)
+      try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("cluster accept-loss") == true }
+      try lab.letRetentionRun()
+      let start = try #require(lab.cluster.leader?.server?.log.startOffset)
+      let review = try reviewLoss(in: lab)
+      #expect(review.outcome == .acceptable && review.missing.map(\.offsets) == [Offset(0)..<start])
+      #expect(try reviewLoss(in: lab, acceptingBefore: review.end.advanced(by: 1)).outcome == .acceptable)
+      #expect(lab.state?.retainedFrom == Offset(0))
+
+      #expect(try reviewLoss(in: lab, acceptingBefore: review.end).outcome == .accepted)
+      try lab.run { isHealthy(lab) }
+      #expect(lab.state?.retainedFrom == start)
+    }
+  }
+
+  @Test(arguments: [1, 3])
+  func `An accepted loss keeps the records before and after it, and retention goes on`(nodes: Int) throws {
+    try RetentionLab(.newest, nodes: nodes).use { lab in
+      let forever = TopicSettings(retentionMilliseconds: .max, retentionBytes: TopicSettings.unlimited)
+      let partition = try lab.createTopic(settings: forever).partition
+      let expiring = try lab.createTopic(2).partition
+      // The waste behind the first records has them merged.
+      try lab.write(to: partition)
+      for _ in 0..<2 { try lab.write(to: expiring) }
+      try lab.letRetentionRun()
+      try #require(lab.state?.manifest.files.isEmpty == false)
+      try lab.changeHold(to: .requested)
+      for _ in 0..<2 { try lab.write(to: partition) }
+      try removeOldestSegments(of: Array(0..<nodes), in: lab)
+      #expect(try reviewLoss(in: lab).outcome == .held)
+      try lab.changeHold(to: .resumed)
+      let review = try reviewLoss(in: lab)
+      let lost = try #require(review.missing.first { $0.partition == partition }?.offsets)
+      try #require(lost.lowerBound > Offset(0) && lost.upperBound < Offset(24))
+
+      #expect(try reviewLoss(in: lab, acceptingBefore: review.end).outcome == .accepted)
+      try lab.write(to: expiring)
+      try lab.run { isHealthy(lab) && lab.state?.topics.partition(expiring)?.startOffset == Offset(24) }
+      try lab.letRetentionRun()
+      #expect(try reviewLoss(in: lab).outcome == .nothingLost)
+      for log in lab.cluster.nodes.compactMap(\.server?.log) {
+        var found: [UInt64] = []
+        var next = Offset(0)
+        while next < Offset(24) {
+          let batches = try log.read(partition, from: next, maximumBytes: 1)
+          found += batches.filter { $0.count > 0 }.map(\.baseOffset.rawValue)
+          next = try #require(batches.last).nextOffset
+        }
+        #expect(found == (0..<24).filter { !lost.contains(Offset($0)) })
+      }
     }
   }
 
@@ -117,11 +180,11 @@ struct LostSegmentTests {
         _ = try lab.leader()
         _ = try lab.createTopic()
       }
-      try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("\(holder.name) can lead") == true }
+      try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("start \(holder.name)") == true }
       try lab.letRetentionRun()
       #expect(lab.state?.retainedFrom == Offset(0))
       let leader = try #require(lab.cluster.leader?.server)
-      #expect(leader.process.loop.enter { leader.replica.refusalForFiles(of: .remove(NodeID(holder.name))) } == nil)
+      #expect(leader.process.loop.enter { leader.replica.refusalForFiles(of: .remove(NodeID(holder.name))) } != nil)
       lab.cluster.start(holder)
       try lab.run { lab.cluster.leader === holder }
       try lab.letRetentionRun()
@@ -129,7 +192,8 @@ struct LostSegmentTests {
     }
   }
 
-  @Test func `The first plan after an upgrade is made by a voter that has the records`() throws {
+  @Test func `In version 1 the voter that has the records leads, and an upgrade brings them back to the others`() throws
+  {
     try RetentionLab(VersionPlan(.log, raisedTo: .version4)).use { lab in
       try writeLog(in: lab)
       try removeOldestSegments(of: [0, 1], in: lab)
@@ -137,11 +201,12 @@ struct LostSegmentTests {
       lab.cluster.end(holder, .kill)
       _ = try lab.leader()
       lab.cluster.start(holder)
-      try lab.letRetentionRun()
-      try #require(lab.cluster.leader !== holder)
+      try lab.run { lab.cluster.leader === holder }
       try lab.raiseToVersion4()
-      try lab.run { lab.state.map { $0.topics.neededFrom.rawValue > 0 } == true }
-      #expect(lab.state?.retainedFrom == Offset(0) && lab.state?.topics.neededFrom == LogIndex(1))
+      try lab.run { isHealthy(lab) }
+      for log in lab.cluster.nodes.compactMap(\.server?.log) {
+        #expect(try log.read(from: Offset(0), maximumBytes: 1).first?.baseOffset == Offset(0))
+      }
     }
   }
 

@@ -105,6 +105,10 @@ final class RetentionLab {
     return answer
   }
 
+  func change(_ change: MembershipChange) throws -> Result<Void, ChangeRefusal> {
+    try ask { $0.change(change, completion: $1) }
+  }
+
   func submit(_ command: Command) throws { _ = try ask { $0.submit(command, completion: $1) }.get() }
 
   func raiseToVersion4() throws {

@@ -42,7 +42,7 @@ import Testing
       committed: CommittedState(state, end: end),
       members: Raft.Configuration(
         clusterID: "c", members: Self.peers.map { Member(peer: $0, address: "", role: .voter) }),
-      reports: Dictionary(uniqueKeysWithValues: Self.peers.map { ($0, report) }))
+      leader: Self.peers[0], reports: Dictionary(uniqueKeysWithValues: Self.peers.map { ($0, report) }))
     observation.retention = RetentionStatus()
     observation.retention?.ages = Ages(at: Self.time)
     return observation
@@ -51,9 +51,9 @@ import Testing
   /// - Parameter starts: The first entry of each member, or nil if it does not answer. Those from 3 on are needed.
   private func observe(starts: [UInt64?]) throws -> MergeLeader.Observation {
     var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
-    observation.startAfterGap = starts[0].flatMap { $0 > Self.point.rawValue ? LogIndex($0) : nil }
     for (peer, start) in zip(Self.peers, starts) {
       observation.reports[peer]?.firstSegment = LogIndex(start ?? 0)..<LogIndex(9)
+      observation.reports[peer]?.firstOffset = Offset(start ?? 0)
       if start == nil { observation.reports[peer] = nil }
     }
     return observation
@@ -176,21 +176,10 @@ import Testing
   }
 
   @Test(
-    "a gap before the segments is a reason to hand over only if files should fill it",
-    arguments: [(3, "hand over to b"), (4, "plan")] as [(UInt64, String)])
-  mutating func gap(start: UInt64, expected: String) throws {
-    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [Self.file])])
-    observation.startAfterGap = LogIndex(start)
-    observation.reports[Self.peers[0]]?.files.completeAt = nil
-    let actions = decide(observation)
-    #expect(actions == [expected])
-  }
-
-  @Test(
-    "a leader that has lost its oldest segments hands over to the voter that has most",
+    "a leader that has lost its oldest segments hands over to the voter that has most, and never plans",
     arguments: [
       ([5, 3, 3], ["hand over to b"]), ([5, 5, 4], ["hand over to c"]), ([5, 4, 3], ["hand over to c"]),
-      ([5, 5, nil], ["plan"]),
+      ([5, 5, nil], []), ([5, 5, 5], []), ([4, 5, 5], []),
     ] as [([UInt64?], [String])])
   mutating func lostSegments(starts: [UInt64?], expected: [String]) throws {
     let observation = try observe(starts: starts)
@@ -200,9 +189,7 @@ import Testing
 
   @Test("a leader that has lost segments passes over a voter that cannot lead")
   mutating func lostSegmentsBesideFullDisk() throws {
-    var observation = try observe(after: [Self.begin, .finish(point: Self.point, [])])
-    observation.startAfterGap = LogIndex(5)
-    for peer in Self.peers.dropFirst() { observation.reports[peer]?.firstSegment = LogIndex(3)..<LogIndex(9) }
+    var observation = try observe(starts: [5, 3, 3])
     observation.refusing = [Self.peers[1]]
     let beside = decide(observation)
     observation.refusing = []
@@ -211,7 +198,7 @@ import Testing
     let without = decide(observation)
     observation.reports[Self.peers[0]]?.freeBytes = 1
     let amongFullDisks = decide(observation)
-    #expect(beside == ["hand over to c"] && without.last == "plan" && amongFullDisks.last == "hand over to c")
+    #expect(beside == ["hand over to c"] && without.isEmpty && amongFullDisks.last == "hand over to c")
   }
 
   @Test("a leader that has lost segments passes over a voter that lags or has damage")
@@ -225,28 +212,35 @@ import Testing
     #expect(besideLagging == ["hand over to c"] && besideDamaged == ["hand over to c"])
   }
 
-  @Test(
-    "with only the topic log, a leader that starts late gives way only to save records that have not expired",
-    arguments: [
-      (false, [5, 3, 3], ["plan"]), (true, [5, 3, 3], ["hand over to b"]), (true, [5, 5, nil], []),
-      (true, [5, 5, 5], ["plan"]),
-    ] as [(Bool, [UInt64?], [String])])
-  mutating func lateStartOfLog(lacksRetainedRecords: Bool, starts: [UInt64?], expected: [String]) throws {
-    var observation = try observe(starts: starts)
-    var state = DerivedState()
-    state.apply(
-      RecordBatch(clusterVersion: .topics).stamped(
-        index: LogIndex(1), term: Term(1), baseOffset: Offset(0), appendTime: Self.time))
-    observation.committed = CommittedState(state, end: observation.committed.end)
-    observation.lacksRetainedRecords = lacksRetainedRecords
+  @Test("a leader that has lost segments plans nothing while only a learner has them")
+  mutating func lostSegmentsBesideLearner() throws {
+    var observation = try observe(starts: [5, 3, nil])
+    observation.members = Raft.Configuration(
+      clusterID: "c", members: zip(Self.peers, [.voter, .learner]).map { Member(peer: $0, address: "", role: $1) })
     let actions = decide(observation)
-    #expect(actions == expected)
+    #expect(actions.isEmpty && observation.holders == [Self.peers[1]])
   }
 
   @Test(
-    "a member that has lost segments is no copy while a voter may have them",
+    "a loss is acceptable only if no member has the entries, all can record it, and there is no hold",
     arguments: [
-      ([3, 5, 5], ["a"]), ([5, 5, nil], []), ([5, 5, 6], ["a", "b"]), ([5, 5, 5], ["a", "b", "c"]),
+      ([5, 5, nil], true, false, .acceptable), ([5, 6, 5], true, false, .acceptable),
+      ([5, 5, 4], true, false, .copiesExist(on: ["c"])), ([5, 5, 5], false, false, .olderMembers(["b"])),
+      ([5, 5, 5], true, true, .held),
+    ] as [([UInt64?], Bool, Bool, LossReview.Outcome)])
+  func acceptance(starts: [UInt64?], isUpgraded: Bool, isHeld: Bool, expected: LossReview.Outcome) throws {
+    var observation = try observe(starts: starts)
+    if !isUpgraded { observation.reports[Self.peers[1]]?.firstOffset = nil }
+    var plan = LossAcceptance(end: LogIndex(5))
+    #expect(LossReview(observation, plan, isHeld: isHeld).outcome == .nothingLost)
+    plan.entries = [.retention(from: Offset(5), timestamp: Self.time)]
+    #expect(LossReview(observation, plan, isHeld: isHeld).outcome == expected)
+  }
+
+  @Test(
+    "a member that has lost segments is no copy",
+    arguments: [
+      ([3, 5, 5], ["a"]), ([5, 5, nil], []), ([5, 3, 6], ["b"]), ([5, 5, 5], []),
     ] as [([UInt64?], [String])])
   func copies(starts: [UInt64?], expected: [String]) throws {
     let observation = try observe(starts: starts)

@@ -11,22 +11,23 @@ extension LogInspector {
   ) throws(LogError) -> LogFinding? {
     guard let first = bases.first,
       let store = try? Store.open(in: directory, base: first, incarnation: metadata.incarnation, .reading),
-      let previous = store.header.previous, store.followsLostSegments(by: log.state)
+      let front = try? store.front(), Completeness(front, by: log.state, isCurrent: true) != .whole
     else { return nil }
     let isAlone = try ownTerm(after: log, term) != nil
-    // A member also looks like this if a cut has taken the entry that let those segments go.
+    let previous = store.header.previous
+    // A store without a predecessor was made from the start of a leader's log.
+    guard let entries = Completeness(front, by: log.state, isCurrent: isAlone || previous != nil).lostEntries else {
+      return LogFinding(
+        kind: .note, file: directory.path(of: Store.name(first)), position: FilePosition(0),
+        what: "the log begins here, and has yet to get the leader's entries that deleted or merged what came before")
+    }
     let advice =
-      isAlone ? "put the files back, or restore a backup" : "the server asks the other voters for what it lacks"
+      isAlone
+      ? "put the files back, restore a backup, or start the server and run 'logctl cluster accept-loss'"
+      : "put the files back, or start the server and follow 'logctl cluster status'"
     return LogFinding(
-      kind: isAlone ? .damage : .note, file: directory.path(of: Store.name(previous.base)), position: FilePosition(0),
-      what: "it is missing, with the entries from \(log.state.topics.neededFrom) up to \(first); \(advice)")
-  }
-}
-
-extension Store {
-  /// Whether a log that begins with this store has lost segments. Before the first topic, each member removes segments by
-  /// its own boundaries, so a late start proves nothing there.
-  func followsLostSegments(by state: DerivedState) -> Bool {
-    state.lacksNeededEntries(startingAt: header.base.nextIndex) && (try? partialCheckpoint())?.topics.isUnused == false
+      kind: .damage, file: directory.path(of: Store.name(previous?.base ?? entries.lowerBound)),
+      position: FilePosition(0),
+      what: "it is missing, with the entries from \(entries.lowerBound) up to \(first); \(advice)")
   }
 }

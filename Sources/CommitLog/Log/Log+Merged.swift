@@ -20,59 +20,6 @@ extension Log {
   /// learn of the merges since.
   package var isContiguous: Bool { isContiguous(with: merged.catalog) }
 
-  /// Returns where the segments begin, if the merged files do not reach that far.
-  package func startAfterGap(by state: DerivedState) -> LogIndex? {
-    let served = merged.catalog.end ?? LogIndex(0)
-    // Until the first plan is served, no merge has removed a segment.
-    let reach = served.rawValue > 0 ? served : max(state.topics.neededFrom, LogIndex(1))
-    let first = start.nextIndex
-    return first > reach ? first : nil
-  }
-
-  /// Whether a plan from this log would move the start past records that are to be kept. It may wait for the disk.
-  package func lacksRetainedRecords(
-    of state: DerivedState, keptBy policy: RetentionPolicy, ages: Ages
-  ) throws(LogError) -> Bool {
-    guard let first = startAfterGap(by: state), first > state.topics.neededFrom else { return false }
-    // Nothing removes records of other topics before the first plan.
-    if state.topics.neededFrom.rawValue == 0,
-      try view().segments[0].open()?.store.partialCheckpoint().topics.isUnused == false
-    {
-      return true
-    }
-    return try lacksRecords(from: max(state.retainedFrom, state.topics.logStart), keptBy: policy, ages: ages)
-  }
-
-  /// Whether segments have gone that no merge has replaced. It may wait for the disk.
-  ///
-  /// - Parameter isComplete: The log has all committed entries, as a leader's has. Otherwise one that begins with a
-  ///   snapshot may only have yet to learn of the merges.
-  package func hasLostOldestSegments(isComplete: Bool) -> Bool {
-    guard let first = try? view().segments[0].open()?.store, isComplete || first.header.previous != nil else {
-      return false
-    }
-    return first.followsLostSegments(by: derivedState)
-  }
-
-  /// Whether records from `offset` on, which precede the first topic, have gone although the policy keeps them. A member
-  /// with a full disk removes only expired ones. It may wait for the disk.
-  package func lacksRecords(from offset: Offset, keptBy policy: RetentionPolicy, ages: Ages) throws(LogError) -> Bool {
-    let first = try view().segments[0]
-    guard offset < first.base.nextOffset, let store = try first.open()?.store,
-      try store.partialCheckpoint().topics.isUnused
-    else { return false }
-    var newest = first.header.maximumAppendTime
-    // That maximum stays at the time of a clock that was ahead, and says nothing about later records.
-    if ages.clockWentBack(after: newest) {
-      newest = try (first.base.nextIndex < ages.firstUndatedEntry ? first.firstAppendTime() : nil) ?? ages.now
-    }
-    // If the policy would remove the newest missing segment, it would remove all of them.
-    let missing = SegmentSummary(
-      start: first.base, end: first.base, bytes: store.firstPosition.rawValue + UInt64(configuration.maximumStoreBytes),
-      maximumAppendTime: newest)
-    return policy.rule(for: [missing] + (try segments(ages: ages)), ages: ages) == nil
-  }
-
   private func isContiguous(with catalog: MergedCatalog) -> Bool {
     catalog.end.map { $0.rawValue == 0 || start.nextIndex <= $0 } ?? true
   }
@@ -88,11 +35,14 @@ extension Log {
     try HeadCopy.save(of: store)
   }
 
-  /// The entries of the oldest segment, as far as they are flushed.
-  package var firstSegment: Range<LogIndex>? {
+  /// The start of the oldest segment, and its end as far as it is flushed.
+  package var firstSegmentBounds: (start: LogEnd, end: LogEnd)? {
     guard let view = try? view() else { return nil }
-    return view.segments[0].base.nextIndex..<(view.segments.dropFirst().first?.base ?? view.flushed).nextIndex
+    return (view.segments[0].base, view.segments.dropFirst().first?.base ?? view.flushed)
   }
+
+  /// The entries of that segment.
+  package var firstSegment: Range<LogIndex>? { firstSegmentBounds.map { $0.start.nextIndex..<$0.end.nextIndex } }
 
   /// Runs `body` again if a merge has replaced files under it.
   func withCatalog<Result>(_ body: (MergedCatalog) throws(LogError) -> Result) throws(LogError) -> Result {

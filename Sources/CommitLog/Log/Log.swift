@@ -13,6 +13,8 @@ package final class Log: Sendable {
   package let recovery: RecoveryReport
   /// Up to where the log was committed when the disk was full, at least; nil: not known.
   package let committedWhenFull: LogIndex?
+  /// The last result of ``front()``.
+  let knownFront = Mutex<LogFront?>(nil)
   package let merged: MergedFiles
   let directory: Directory
   private let metadataSlot: Mutex<LogMetadata>

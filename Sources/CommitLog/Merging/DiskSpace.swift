@@ -13,6 +13,10 @@ package struct DiskSpace: Hashable, Sendable {
 
   /// One merge writes up to four segments' worth, and producers fill another before the leader looks again.
   private static let requiredSegments: UInt64 = 5
+  /// While nothing needs merging, a quorum only has to take the leader's last records and the entry that deletes.
+  private static let requiredSegmentsWithoutMerges: UInt64 = 2
+  /// A limit in bytes may then be nearly as large as the disk, so no more than a sixteenth stays free.
+  private static let requiredShareWithoutMerges: UInt64 = 16
   /// However small the segments are, a merge needs ``overheadBytes``.
   private static let leastRequiredBytes: UInt64 = 8 << 20
   /// A small disk keeps no more than a quarter free.
@@ -28,14 +32,23 @@ package struct DiskSpace: Hashable, Sendable {
   package var freeBytes: UInt64
   package let totalBytes: UInt64
   private let segmentBytes: UInt64
+  private let needsMerges: Bool
 
-  package init(freeBytes: UInt64, totalBytes: UInt64, segmentBytes: UInt64) {
-    (self.freeBytes, self.totalBytes, self.segmentBytes) = (freeBytes, totalBytes, segmentBytes)
+  /// - Parameter needsMerges: false while the cluster frees only whole segments.
+  package init(freeBytes: UInt64, totalBytes: UInt64, segmentBytes: UInt64, needsMerges: Bool = true) {
+    self.freeBytes = freeBytes
+    self.totalBytes = totalBytes
+    self.segmentBytes = segmentBytes
+    self.needsMerges = needsMerges
   }
 
-  /// The disk space that stays free for merges, since only they can free more.
+  /// The disk space that stays free, because freeing more needs some.
   package var requiredBytes: UInt64 {
-    min(max(Self.requiredSegments * segmentBytes, Self.leastRequiredBytes), totalBytes / Self.requiredShare)
+    let wanted =
+      needsMerges
+      ? Self.requiredSegments * segmentBytes
+      : min(Self.requiredSegmentsWithoutMerges * segmentBytes, totalBytes / Self.requiredShareWithoutMerges)
+    return min(max(wanted, Self.leastRequiredBytes), totalBytes / Self.requiredShare)
   }
 
   package var pressure: Pressure {
@@ -72,15 +85,16 @@ package struct DiskSpace: Hashable, Sendable {
   }
 
   /// The size of a ``MergeReserve`` with which one segment can be merged, or a file of which a quarter can go; 0 if the disk is too
-  /// small for one.
+  /// small for one. Without merges, it is space for the leader's last records.
   ///
   /// - Parameter preallocationBytes: what the log takes at once when there is space again.
   package func reserveBytes(largestFileBytes: UInt64, preallocationBytes: UInt64) -> UInt64 {
+    // The leader must refuse producers well before the file system does.
+    let largest = requiredBytes / 3 * 2
+    guard needsMerges else { return largest }
     let output = max(segmentBytes, largestFileBytes - largestFileBytes / 4)
     // A quarter more, for the directory of the file and for what `mergeBytes` holds back.
     let wanted = output + output / 4 + min(preallocationBytes, segmentBytes) + Self.overheadBytes
-    // The leader must refuse producers well before the file system does.
-    let largest = requiredBytes / 3 * 2
     return largest < segmentBytes + Self.leastFreeBytes ? 0 : min(wanted, largest)
   }
 }

@@ -186,12 +186,13 @@ package final class FileKeeper: Sendable {
 
   private func merge(_ point: MergePoint, _ manifest: Manifest, isRewrite: Bool, _ pace: @escaping (Int) throws -> Void)
   {
+    let fillsGaps = point.job.fillsGaps
     var point = point
     point.job.files.removeAll(where: state.withLock { $0.lost }.contains)
     var merger = Merger(point, files: manifest.filesAtPoint, stored: manifest.stored, in: log, pace: pace)
     let outcome: FileReport.Outcome
     do {
-      outcome = .made(try withKeys { try merger.run(keys: &$0) })
+      outcome = .made(try fillsGaps ? log.fillGaps(for: point, in: manifest) : withKeys { try merger.run(keys: &$0) })
     } catch {
       log.noteDamage(error)
       outcome = .failed("\(error)")

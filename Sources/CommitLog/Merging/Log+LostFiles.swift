@@ -5,7 +5,7 @@ package import ReplicatedState
 /// Giving up merged files that a restore cannot get. No server may have the log open.
 extension Log {
   /// Any size will do, since the file has a row of 76 bytes for each gap and little else.
-  private static let gapFileBytes: UInt64 = 1 << 30
+  static let gapFileBytes: UInt64 = 1 << 30
 
   /// Appends a merge that replaces these files by runs without records, which readers skip as they do after compaction. Topic
   /// `log` cannot have gaps, so its start moves past its last one.
@@ -14,7 +14,7 @@ extension Log {
   package func replace(lost: [MergedFile]) throws(LogError) -> [PartitionOffsets] {
     let before = derivedState
     let (needed, now) = (before.topics.neededFrom, before.maximumAppendTime)
-    var gaps = try gaps(in: before)
+    var gaps = try gaps(in: merged.catalog, from: before.startOffsets, before: needed)
     // An index may still cover the offsets of a lost file.
     for file in lost where merged.isEvicted(file) { gaps += try merged.runs(of: file).map(\.run) }
     gaps.sort { ($0.partition, $0.offsets.lowerBound) < ($1.partition, $1.offsets.lowerBound) }
@@ -29,14 +29,8 @@ extension Log {
       maximumKeys: 1)
     try appendOffline(.mergeChange(.begin(job), timestamp: now))
     guard let point = derivedState.manifest.pending else { preconditionFailure("\(job) does not fit the manifest") }
-    var writer = MergedFileWriter(point, in: directory)
-    let classes = Dictionary(grouping: gaps.filter(point.keeps)) {
-      point.partitions[$0.partition]?.retentionClass ?? .cluster
-    }
-    for (retentionClass, runs) in classes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
-      for run in runs { try writer.addGap(run, in: retentionClass, of: CommittedState(before, end: acceptedEnd)) }
-    }
-    try appendOffline(.mergeChange(.finish(point: point.index, writer.finish()), timestamp: now))
+    let files = try write(gaps, for: point, of: CommittedState(before, end: acceptedEnd))
+    try appendOffline(.mergeChange(.finish(point: point.index, files), timestamp: now))
     try flush()
     return before.topics.named(missing)
   }
@@ -51,19 +45,30 @@ extension Log {
     ])
   }
 
+  /// Writes runs without records as the result of a merge.
+  func write(_ gaps: [Run], for point: MergePoint, of log: CommittedState) throws(LogError) -> [MergedFile] {
+    var writer = MergedFileWriter(point, in: directory)
+    let classes = Dictionary(grouping: gaps.filter(point.keeps)) {
+      point.partitions[$0.partition]?.retentionClass ?? .cluster
+    }
+    for (retentionClass, runs) in classes.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
+      for run in runs { try writer.addGap(run, in: retentionClass, of: log) }
+    }
+    return try writer.finish()
+  }
+
   /// Runs without records for the offsets that merged files should cover and do not, by partition and offset. This needs no
   /// directory of a lost file.
-  private func gaps(in state: DerivedState) throws(LogError) -> [Run] {
-    let (end, merged) = try self.state(before: state.topics.neededFrom)
-    let catalog = self.merged.catalog
-    var wanted: [(partition: PartitionNumber, start: Offset, end: Offset)] = [
-      (.log, state.retainedFrom, end.nextOffset)
-    ]
-    for row in state.topics.partitions {
-      wanted.append((row.number, row.startOffset, merged.topics.partition(row.number)?.nextOffset ?? Offset(0)))
-    }
+  ///
+  /// - Parameter index: The first entry that the files need not cover.
+  func gaps(
+    in catalog: MergedCatalog, from starts: [PartitionNumber: Offset], before index: LogIndex
+  ) throws(LogError) -> [Run] {
+    let (logEnd, merged) = try state(before: index)
     var gaps: [Run] = []
-    for (partition, start, end) in wanted where start < end {
+    for (partition, start) in starts.sorted(by: { $0.key < $1.key }) {
+      let end = partition == .log ? logEnd.nextOffset : merged.topics.partition(partition)?.nextOffset ?? Offset(0)
+      guard start < end else { continue }
       let runs =
         catalog.locations(of: partition, from: start).map { catalog[$0].stored.run }
         + catalog.spans(of: partition, from: start).map(\.span.run)
@@ -79,6 +84,13 @@ extension Log {
       addGap(before: end, at: merged.maximumAppendTime)
     }
     return gaps
+  }
+}
+
+extension DerivedState {
+  /// The first offset of each partition, and of `log`.
+  var startOffsets: [PartitionNumber: Offset] {
+    Dictionary(uniqueKeysWithValues: topics.partitions.map { ($0.number, $0.startOffset) } + [(.log, retainedFrom)])
   }
 }
 

@@ -12,7 +12,7 @@ extension LogSurvey {
 
   /// nil: the partition was deleted.
   func start(of partition: PartitionNumber) -> Offset? {
-    partition == .log ? max(state.retainedFrom, firstLogOffset) : state.topics.partition(partition)?.startOffset
+    partition == .log ? state.retainedFrom : state.topics.partition(partition)?.startOffset
   }
 
   /// Sets ``spans``, and returns the stored files that the indexes have, but for those of ``untouchedIndexes``.

@@ -64,8 +64,6 @@ package struct LogSurvey: Sendable {
   var deadSpans: [UInt64: DeadSpans] = [:]
   /// From the one with the first needed entry on. The last one is still being written.
   var segments: [Segment] = []
-  /// Up to where this node has removed records of `log` without a plan: before the first one, or with a full disk.
-  var firstLogOffset = Offset(0)
 
   /// For partitions that are far over their limit in bytes, the offset from which just that many remain.
   var startsBySize: [PartitionNumber: Offset] = [:]
@@ -94,9 +92,7 @@ package struct LogSurvey: Sendable {
     let all = try log.view().segments
     let summaries = try log.segments(ages: ages)
     let needed = committed.topics.neededFrom
-    let beginsLate = all[0].base.nextIndex > needed
-    var isWhole = !beginsLate || needed.rawValue == 0
-    if !isWhole { isWhole = try log.partialCheckpoint(of: all[0]).topics.isUnused }
+    let isWhole = Completeness(try log.front(), by: committed, isCurrent: true) == .whole
     guard summaries.map(\.start).starts(with: all.map(\.base)), isWhole
     else { throw .elsewhere(why: "its segments do not begin with entry \(needed)") }
     let known = Dictionary(segments.dropLast().map { ($0.entries, $0) }) { $1 }
@@ -129,7 +125,8 @@ package struct LogSurvey: Sendable {
       found.append(summary)
     }
     self.ages = ages
-    (state, segments, firstLogOffset) = (committed, found, beginsLate ? all[0].base.nextOffset : Offset(0))
+    state = committed
+    segments = found
     let (indexed, indexes) = try log.withCatalog { (catalog) throws(LogError) in
       (try surveyIndexes(catalog.indexes, log.merged), catalog.indexes)
     }

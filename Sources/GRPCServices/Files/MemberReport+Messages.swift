@@ -22,6 +22,9 @@ extension MemberReport {
     (damagedSegmentCount, activity) = (Int(message.damagedSegments), message.activity)
     let (first, end) = (LogIndex(message.firstIndex), LogIndex(message.firstSegmentEnd))
     firstSegment = end.rawValue > 0 && first <= end ? first..<end : nil
+    firstOffset = message.hasFirstOffset ? Offset(message.firstOffset) : nil
+    precedesTopics = message.precedesTopics
+    committedStart = Offset(message.committedStart)
     clock = message.clock == 0 ? nil : Timestamp(microseconds: message.clock)
     deletion = message.hasDeletion ? DeletionSettings(message.deletion) : nil
     memoryLimitBytes = message.memoryLimitBytes == 0 ? nil : Int(clamping: message.memoryLimitBytes)
@@ -51,6 +54,9 @@ extension MemberReport {
     if let entries = firstSegment {
       (message.firstIndex, message.firstSegmentEnd) = (entries.lowerBound.rawValue, entries.upperBound.rawValue)
     }
+    if let firstOffset { message.firstOffset = firstOffset.rawValue }
+    message.precedesTopics = precedesTopics
+    message.committedStart = committedStart.rawValue
     return message
   }
 }

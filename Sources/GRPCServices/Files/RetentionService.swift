@@ -10,7 +10,7 @@ package import ReplicaInterface
 import ReplicatedState
 import SwiftProtobuf
 
-/// The methods for holds and for erasing on request, served on the event loop of the replica.
+/// The methods for holds, for erasing on request and for accepting a loss, served on the event loop of the replica.
 package struct RetentionService: Sendable {
   /// For a quorum to store a hold: a round that is under way, and the next.
   private static let sharingTimeout = TimeAmount.seconds(8)
@@ -32,6 +32,7 @@ package struct RetentionService: Sendable {
       .unary("/\(AdminService.name)/SetHold", decoding: onceInformed(setHold)),
       .unary("/\(AdminService.name)/EndHold", decoding: onceInformed(endHold)),
       .unary("/\(AdminService.name)/Merge", decoding: onceInformed(merge)),
+      .unary("/\(AdminService.name)/AcceptLoss", decoding: onceInformed(acceptLoss)),
     ]
   }
 
@@ -154,6 +155,63 @@ package struct RetentionService: Sendable {
     return .admin(
       .failedPrecondition, .versionRefused,
       "a cluster of version 1 has nothing to merge: its retention deletes whole segments at once")
+  }
+
+  // MARK: Losses
+
+  @Sendable private func acceptLoss(_ request: Proglog_Admin_V1_AcceptLossRequest, _ call: RPCCall) {
+    typealias Answer = Result<Proglog_Admin_V1_AcceptLossResponse, RPCStatus>
+    let operation = "accept the loss of the entries before \(request.endIndex)"
+    func finish(_ answer: Answer) {
+      // The calls that only ask what is lost are not logged.
+      guard request.endIndex == 0 else { return gate.finish(call, operation, answer) }
+      switch answer {
+      case .success(let response): call.respond(with: response)
+      case .failure(let status): call.finish(status)
+      }
+    }
+    if let refusal = refusal(of: call) { return finish(.failure(refusal)) }
+    let end = request.endIndex == 0 ? nil : LogIndex(request.endIndex)
+    retention.reviewLoss(acceptingBefore: end).assumeIsolated().whenComplete { result in
+      switch result {
+      case .success(let review): finish(review.answer)
+      case .failure(let error):
+        finish(.failure(.admin(.aborted, .lostLeadership, "the loss may not be accepted yet; try again: \(error)")))
+      }
+    }
+  }
+}
+
+extension LossReview {
+  fileprivate var answer: Result<Proglog_Admin_V1_AcceptLossResponse, RPCStatus> {
+    switch outcome {
+    case .nothingLost: return .success(.init())
+    case .acceptable, .accepted:
+      return .success(
+        .with {
+          $0.endIndex = end.rawValue
+          $0.isAccepted = outcome == .accepted
+          $0.missing = missing.map(\.description)
+          $0.readable = readable?.description ?? ""
+          $0.silentMembers = silentMembers
+        })
+    case .copiesExist(let members):
+      let message =
+        "nothing was changed, because \(members.joined(separator: ", ")) can supply lost records; "
+        + "follow 'logctl cluster status'"
+      return .failure(.admin(.failedPrecondition, .copiesExist, message))
+    case .olderMembers(let members):
+      let message = "nothing was changed: upgrade \(members.joined(separator: ", ")) first"
+      return .failure(.admin(.failedPrecondition, .versionRefused, message))
+    case .held:
+      let message = "nothing is deleted during a hold; 'logctl cluster resume' ends it"
+      return .failure(.admin(.failedPrecondition, .held, message))
+    case .lacksFiles:
+      let message = "the leader also lacks merged files; follow 'logctl cluster status' for those first"
+      return .failure(.admin(.unavailable, .notCaughtUp, message))
+    case .interrupted:
+      return .failure(.admin(.aborted, .lostLeadership, "the leader has changed, or was busy; try again"))
+    }
   }
 }
 

@@ -47,6 +47,9 @@ enum MetricDescriptions {
     .init(
       "proglog_link_full", "1 while this leader slows clients and uploads down, because its entries wait for the link."),
     .init("proglog_merged_bytes", "Bytes of all merged files."),
+    .init(
+      "proglog_log_lost_entries",
+      "Entries in oldest segments that are missing on this node, although nothing has deleted them."),
     .init("proglog_merged_lacking_files", "Merged files that are missing or damaged on this node."),
     .init("proglog_merged_fetched_bytes_total", "Bytes of merged files fetched from other members."),
     .init("proglog_merge_read_bytes_total", "Bytes that merges have read."),

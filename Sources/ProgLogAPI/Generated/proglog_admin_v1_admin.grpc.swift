@@ -193,6 +193,19 @@ package enum Proglog_Admin_V1_Admin: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "AcceptLoss" metadata.
+        package enum AcceptLoss: Sendable {
+            /// Request type for "AcceptLoss".
+            package typealias Input = Proglog_Admin_V1_AcceptLossRequest
+            /// Response type for "AcceptLoss".
+            package typealias Output = Proglog_Admin_V1_AcceptLossResponse
+            /// Descriptor for "AcceptLoss".
+            package static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "proglog.admin.v1.Admin"),
+                method: "AcceptLoss",
+                type: .unary
+            )
+        }
         /// Namespace for "GetLimits" metadata.
         package enum GetLimits: Sendable {
             /// Request type for "GetLimits".
@@ -260,6 +273,7 @@ package enum Proglog_Admin_V1_Admin: Sendable {
             SetHold.descriptor,
             EndHold.descriptor,
             Merge.descriptor,
+            AcceptLoss.descriptor,
             GetLimits.descriptor,
             GetTableUse.descriptor,
             SetLimits.descriptor,
@@ -581,6 +595,30 @@ extension Proglog_Admin_V1_Admin {
             deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_MergeResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_MergeResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "AcceptLoss" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the records in oldest segments that the leader has lost. With the `end_index` of that answer it gives them up, so that
+        /// > retention and merges go on. FAILED_PRECONDITION if a member has some of them, and during a hold.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_AcceptLossRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_AcceptLossRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_AcceptLossResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func acceptLoss<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_AcceptLossRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_AcceptLossRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AcceptLossResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AcceptLossResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "GetLimits" method.
@@ -1136,6 +1174,41 @@ extension Proglog_Admin_V1_Admin {
             )
         }
 
+        /// Call the "AcceptLoss" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the records in oldest segments that the leader has lost. With the `end_index` of that answer it gives them up, so that
+        /// > retention and merges go on. FAILED_PRECONDITION if a member has some of them, and during a hold.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Proglog_Admin_V1_AcceptLossRequest` message.
+        ///   - serializer: A serializer for `Proglog_Admin_V1_AcceptLossRequest` messages.
+        ///   - deserializer: A deserializer for `Proglog_Admin_V1_AcceptLossResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        package func acceptLoss<Result>(
+            request: GRPCCore.ClientRequest<Proglog_Admin_V1_AcceptLossRequest>,
+            serializer: some GRPCCore.MessageSerializer<Proglog_Admin_V1_AcceptLossRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Proglog_Admin_V1_AcceptLossResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AcceptLossResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Proglog_Admin_V1_Admin.Method.AcceptLoss.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
         /// Call the "GetLimits" method.
         ///
         /// > Source IDL Documentation:
@@ -1651,6 +1724,36 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_MergeRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_MergeResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AcceptLoss" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Lists the records in oldest segments that the leader has lost. With the `end_index` of that answer it gives them up, so that
+    /// > retention and merges go on. FAILED_PRECONDITION if a member has some of them, and during a hold.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Proglog_Admin_V1_AcceptLossRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func acceptLoss<Result>(
+        request: GRPCCore.ClientRequest<Proglog_Admin_V1_AcceptLossRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AcceptLossResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.acceptLoss(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Proglog_Admin_V1_AcceptLossRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Proglog_Admin_V1_AcceptLossResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -2201,6 +2304,40 @@ extension Proglog_Admin_V1_Admin.ClientProtocol {
             metadata: metadata
         )
         return try await self.merge(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AcceptLoss" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Lists the records in oldest segments that the leader has lost. With the `end_index` of that answer it gives them up, so that
+    /// > retention and merges go on. FAILED_PRECONDITION if a member has some of them, and during a hold.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    package func acceptLoss<Result>(
+        _ message: Proglog_Admin_V1_AcceptLossRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Proglog_Admin_V1_AcceptLossResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Proglog_Admin_V1_AcceptLossRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.acceptLoss(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -760,6 +760,43 @@ package nonisolated struct Proglog_Admin_V1_MergeResponse: Sendable {
   package init() {}
 }
 
+package nonisolated struct Proglog_Admin_V1_AcceptLossRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The loss is accepted only if it ends before this entry. With 0, nothing changes.
+  package var endIndex: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct Proglog_Admin_V1_AcceptLossResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The entry after the last lost one; 0 if nothing is lost.
+  package var endIndex: UInt64 = 0
+
+  package var isAccepted: Bool = false
+
+  /// The offsets that have no records once the loss is accepted, for people.
+  package var missing: [String] = []
+
+  /// The part of those that can still be read, for people. It goes because the topic `log` cannot have gaps.
+  package var readable: String = String()
+
+  /// The members that have not answered, and so may have the records.
+  package var silentMembers: [String] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct Proglog_Admin_V1_ArchiveStatus: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -2290,6 +2327,86 @@ nonisolated extension Proglog_Admin_V1_MergeResponse: SwiftProtobuf.Message, Swi
     if lhs.isDone != rhs.isDone {return false}
     if lhs.progress != rhs.progress {return false}
     if lhs.archiveRetentionSeconds != rhs.archiveRetentionSeconds {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_AcceptLossRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".AcceptLossRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}end_index\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.endIndex) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.endIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.endIndex, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_AcceptLossRequest, rhs: Proglog_Admin_V1_AcceptLossRequest) -> Bool {
+    if lhs.endIndex != rhs.endIndex {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_AcceptLossResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".AcceptLossResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}end_index\0\u{3}is_accepted\0\u{1}missing\0\u{1}readable\0\u{3}silent_members\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.endIndex) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.isAccepted) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.missing) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.readable) }()
+      case 5: try { try decoder.decodeRepeatedStringField(value: &self.silentMembers) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.endIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.endIndex, fieldNumber: 1)
+    }
+    if self.isAccepted != false {
+      try visitor.visitSingularBoolField(value: self.isAccepted, fieldNumber: 2)
+    }
+    if !self.missing.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.missing, fieldNumber: 3)
+    }
+    if !self.readable.isEmpty {
+      try visitor.visitSingularStringField(value: self.readable, fieldNumber: 4)
+    }
+    if !self.silentMembers.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.silentMembers, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_AcceptLossResponse, rhs: Proglog_Admin_V1_AcceptLossResponse) -> Bool {
+    if lhs.endIndex != rhs.endIndex {return false}
+    if lhs.isAccepted != rhs.isAccepted {return false}
+    if lhs.missing != rhs.missing {return false}
+    if lhs.readable != rhs.readable {return false}
+    if lhs.silentMembers != rhs.silentMembers {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

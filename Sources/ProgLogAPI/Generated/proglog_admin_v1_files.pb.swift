@@ -174,6 +174,28 @@ package nonisolated struct Proglog_Admin_V1_GetFilesResponse: @unchecked Sendabl
     set {_uniqueStorage()._memoryLimitBytes = newValue}
   }
 
+  /// The first offset of the topic `log` in its oldest segment. Unset on nodes that do not know the field.
+  package var firstOffset: UInt64 {
+    get {_storage._firstOffset ?? 0}
+    set {_uniqueStorage()._firstOffset = newValue}
+  }
+  /// Returns true if `firstOffset` has been explicitly set.
+  package var hasFirstOffset: Bool {_storage._firstOffset != nil}
+  /// Clears the value of `firstOffset`. Subsequent reads from it will return its default value.
+  package mutating func clearFirstOffset() {_uniqueStorage()._firstOffset = nil}
+
+  /// Whether no other topic was created before that segment.
+  package var precedesTopics: Bool {
+    get {_storage._precedesTopics}
+    set {_uniqueStorage()._precedesTopics = newValue}
+  }
+
+  /// A committed entry has deleted the records of `log` before this offset.
+  package var committedStart: UInt64 {
+    get {_storage._committedStart}
+    set {_uniqueStorage()._committedStart = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Outcome: Equatable, Sendable {
@@ -461,7 +483,7 @@ nonisolated extension Proglog_Admin_V1_GetFilesRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetFilesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}time\0\u{3}free_bytes\0\u{3}disk_bytes\0\u{3}complete_at\0\u{1}point\0\u{1}made\0\u{1}failure\0\u{1}files\0\u{3}file_bytes\0\u{3}lacking_files\0\u{1}names\0\u{1}segments\0\u{1}activity\0\u{3}first_index\0\u{3}first_segment_end\0\u{3}damaged_segments\0\u{1}clock\0\u{1}deletion\0\u{3}memory_limit_bytes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}time\0\u{3}free_bytes\0\u{3}disk_bytes\0\u{3}complete_at\0\u{1}point\0\u{1}made\0\u{1}failure\0\u{1}files\0\u{3}file_bytes\0\u{3}lacking_files\0\u{1}names\0\u{1}segments\0\u{1}activity\0\u{3}first_index\0\u{3}first_segment_end\0\u{3}damaged_segments\0\u{1}clock\0\u{1}deletion\0\u{3}memory_limit_bytes\0\u{3}first_offset\0\u{3}precedes_topics\0\u{3}committed_start\0")
 
   fileprivate class _StorageClass {
     var _incarnation: String = String()
@@ -483,6 +505,9 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
     var _clock: Int64 = 0
     var _deletion: Proglog_Admin_V1_DeletionSettings? = nil
     var _memoryLimitBytes: UInt64 = 0
+    var _firstOffset: UInt64? = nil
+    var _precedesTopics: Bool = false
+    var _committedStart: UInt64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -512,6 +537,9 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
       _clock = source._clock
       _deletion = source._deletion
       _memoryLimitBytes = source._memoryLimitBytes
+      _firstOffset = source._firstOffset
+      _precedesTopics = source._precedesTopics
+      _committedStart = source._committedStart
     }
   }
 
@@ -564,6 +592,9 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
         case 18: try { try decoder.decodeSingularInt64Field(value: &_storage._clock) }()
         case 19: try { try decoder.decodeSingularMessageField(value: &_storage._deletion) }()
         case 20: try { try decoder.decodeSingularUInt64Field(value: &_storage._memoryLimitBytes) }()
+        case 21: try { try decoder.decodeSingularUInt64Field(value: &_storage._firstOffset) }()
+        case 22: try { try decoder.decodeSingularBoolField(value: &_storage._precedesTopics) }()
+        case 23: try { try decoder.decodeSingularUInt64Field(value: &_storage._committedStart) }()
         default: break
         }
       }
@@ -641,6 +672,15 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
       if _storage._memoryLimitBytes != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._memoryLimitBytes, fieldNumber: 20)
       }
+      try { if let v = _storage._firstOffset {
+        try visitor.visitSingularUInt64Field(value: v, fieldNumber: 21)
+      } }()
+      if _storage._precedesTopics != false {
+        try visitor.visitSingularBoolField(value: _storage._precedesTopics, fieldNumber: 22)
+      }
+      if _storage._committedStart != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._committedStart, fieldNumber: 23)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -669,6 +709,9 @@ nonisolated extension Proglog_Admin_V1_GetFilesResponse: SwiftProtobuf.Message, 
         if _storage._clock != rhs_storage._clock {return false}
         if _storage._deletion != rhs_storage._deletion {return false}
         if _storage._memoryLimitBytes != rhs_storage._memoryLimitBytes {return false}
+        if _storage._firstOffset != rhs_storage._firstOffset {return false}
+        if _storage._precedesTopics != rhs_storage._precedesTopics {return false}
+        if _storage._committedStart != rhs_storage._committedStart {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -81,6 +81,15 @@ extension AdminClient {
     try await self.callLeader(address, changes: false) { try await $0.merge(.with { $0.index = index }, options: $1) }
   }
 
+  /// - Parameter index: 0 to list what is lost, and that of the response to give it up.
+  package func acceptLoss(
+    before index: UInt64, at address: NodeAddress
+  ) async throws -> Proglog_Admin_V1_AcceptLossResponse {
+    try await self.callLeader(address, changes: index > 0) {
+      try await $0.acceptLoss(.with { $0.endIndex = index }, options: $1)
+    }
+  }
+
   /// `nil`: the member's release has no notes.
   package func exchange(
     _ note: Proglog_Admin_V1_RetentionNote, at address: NodeAddress

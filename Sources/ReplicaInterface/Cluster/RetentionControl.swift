@@ -1,4 +1,5 @@
 package import LogFormat
+package import NIOCore
 package import ReplicatedState
 
 /// The administrative interface for holds and for erasing on request. Call everything on the environment's event loop.
@@ -15,4 +16,9 @@ package protocol RetentionControl: Sendable {
 
   /// Has a leader erase the records that were removed before this entry.
   func requestErasure(before index: LogIndex)
+
+  /// Has a leader list the records in its lost segments.
+  ///
+  /// - Parameter end: If this is the review's ``LossReview/end`` and nothing stands against it, the cluster gives them up.
+  func reviewLoss(acceptingBefore end: LogIndex?) -> EventLoopFuture<LossReview>
 }

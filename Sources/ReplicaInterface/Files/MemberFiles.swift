@@ -75,8 +75,23 @@ package struct MemberReport: Sendable {
   package var damagedSegmentCount = 0
   /// The entries of its oldest segment; nil: its release does not say.
   package var firstSegment: Range<LogIndex>?
+  /// The first offset of the topic `log` in that segment; nil: its release does not say.
+  package var firstOffset: Offset?
+  /// Whether no other topic was created before that segment.
+  package var precedesTopics = false
+  /// A committed entry has deleted the records of `log` before this offset.
+  package var committedStart = Offset(0)
   /// A human-readable description of its current work.
   package var activity = ""
+
+  /// It has only the index, unless the member ``tellsFront``.
+  package var front: LogFront? {
+    firstSegment.map {
+      LogFront(index: $0.lowerBound, offset: firstOffset ?? Offset(0), precedesTopics: precedesTopics)
+    }
+  }
+
+  package var tellsFront: Bool { firstOffset != nil }
 
   package init(incarnation: String, time: Timestamp, freeBytes: UInt64, diskBytes: UInt64) {
     (self.incarnation, self.time, self.freeBytes, self.diskBytes) = (incarnation, time, freeBytes, diskBytes)

@@ -238,6 +238,9 @@ package struct MergeJob: Hashable, Sendable {
   /// Whether it only moves records from segments into files.
   package var onlyMovesSegments: Bool { files.isEmpty && !removesRecords }
 
+  /// A job without inputs adds runs without records for the offsets that neither files nor needed entries have.
+  package var fillsGaps: Bool { files.isEmpty && entries.isEmpty }
+
   /// Whether it can take records out of a batch.
   package var removesRecords: Bool { !compactions.isEmpty || !finishedJobs.isEmpty }
 

@@ -30,40 +30,32 @@ struct MergeDriver {
   }
 
   mutating func advanceMerges() async throws {
-    guard let first = try await files.replica.fileView(), first.leads, first.hasTopics else {
+    guard let first = try await files.replica.fileView(), first.leads else {
       guard leader.stepDown() else { return }
       return files.replica.updateFiles { ($0.retention.requestedIndex, $0.retention.diskProblem) = (LogIndex(0), nil) }
     }
     let trigger = trigger(in: first)
-    guard leader.needsRound(trigger, at: files.now), let view = try await files.replica.confirmedFileView(), view.leads,
+    guard leader.needsRound(trigger, at: files.now), var view = try await files.replica.confirmedFileView(), view.leads,
       let members = view.status.configuration
     else { return }
     leader.beginRound(trigger, at: files.now)
-    let reports = await ask(view)
+    let reports = try await files.reportsOfActiveMembers(in: view)
+    if !view.hasTopics {
+      // In cluster version 1, retention goes on beside this round, and a member may have carried it out already.
+      guard let later = try await files.replica.confirmedFileView(), later.leads, !later.hasTopics else { return }
+      view.committed = later.committed
+    }
     let free =
       members.voters.compactMap { reports[$0]?.freeBytes }.sorted(by: >).dropFirst(members.quorum - 1).first ?? 0
-    var observation = observe(view, members, reports)
+    let observation = observe(view, members, reports)
     committedAtLastRound = (view.status.raft.role.term, view.status.raft.commitIndex)
-    // A leader that cannot read its oldest segment must assume the worst.
-    observation.lacksRetainedRecords = (try? await lacksRetainedRecords(observation)) ?? true
-    files.replica.updateFiles { [fileReports = observation.fileReports, awaited = observation.awaitedVoters] in
-      $0.reports = fileReports
-      $0.awaitedVoters = awaited
+    files.replica.updateFiles {
+      $0.reports = observation.fileReports
+      $0.holders = observation.holders
+      $0.silentMembers = observation.silentMembers
       $0.fullest = members.voters.filter { reports[$0].map { $0.freeBytes <= free } ?? false }
     }
     try await carryOut(leader.decide(observation, at: files.now), view)
-  }
-
-  private func lacksRetainedRecords(_ observation: MergeLeader.Observation) async throws -> Bool {
-    let state = observation.committed.state
-    guard observation.startAfterGap != nil, let retention = observation.retention, let ages = retention.ages,
-      let deletion = observation.deletion
-    else { return false }
-    // During a hold, only a plan for tiering moves the start.
-    let policy = retention.isHeld && files.tierPolicy != nil ? RetentionPolicy() : deletion.retention
-    return try await files.runBlocking { [log = files.log] in
-      try log.lacksRetainedRecords(of: state, keptBy: policy, ages: ages)
-    }
   }
 
   /// A merge that this node has left to the previous leader is its own to carry out now.
@@ -77,31 +69,17 @@ struct MergeDriver {
     return MergeLeader.Trigger(
       term: status.raft.role.term, configuration: status.raft.configuration?.index,
       manifestRevision: view.committed.state.manifest.revision, segmentCount: files.log.segmentCount,
-      lastMerge: lastMerge, hasSpace: status.raft.hasSpace, knowsHold: status.knowsHold && status.retention.ages != nil,
+      version: view.committed.state.clusterVersion, lastMerge: lastMerge, hasSpace: status.raft.hasSpace,
+      knowsHold: status.knowsHold && status.retention.ages != nil,
       isHeld: status.retention.isHeld, erasureRequest: status.retention.requestedIndex)
-  }
-
-  private func ask(_ view: Replica.FileView) async -> [Peer: MemberReport] {
-    let status = view.status
-    return await withTaskGroup { [files] tasks in
-      for follower in status.raft.followers where follower.isActive {
-        guard let address = status.rpcAddress(of: follower.peer) else { continue }
-        tasks.addTask { (follower.peer, try? await files.members.report(from: address, timeout: Self.askTimeout)) }
-      }
-      var reports = [status.peer: files.report(at: view.now)]
-      // Another incarnation of a node may answer at its address.
-      for await (peer, report) in tasks where report?.incarnation == peer.incarnation.hexadecimal {
-        reports[peer] = report
-      }
-      return reports
-    }
   }
 
   private func observe(
     _ view: Replica.FileView, _ members: Raft.Configuration, _ reports: [Peer: MemberReport]
   ) -> MergeLeader.Observation {
     let (status, log) = (view.status, files.log)
-    var observation = MergeLeader.Observation(committed: view.committed, members: members, reports: reports)
+    var observation = MergeLeader.Observation(
+      committed: view.committed, members: members, leader: status.peer, reports: reports)
     observation.refusing = Set(status.raft.followers.filter(\.refusesEntries).map(\.peer))
     let committed =
       committedAtLastRound.flatMap { $0.term == status.raft.role.term ? $0.index : nil } ?? status.raft.commitIndex
@@ -120,7 +98,6 @@ struct MergeDriver {
     if case .made(let made) = files.keeper.report.outcome { observation.lastResult = made }
     (observation.rewrite, observation.lacksArchive) = (files.keeper.rewrite, files.lacksArchive)
     observation.needsFewerRuns = view.needsFewerRuns
-    observation.startAfterGap = log.startAfterGap(by: view.committed.state)
     return observation
   }
 

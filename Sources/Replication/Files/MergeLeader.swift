@@ -35,6 +35,7 @@ package struct MergeLeader: Sendable {
     var configuration: LogIndex?
     var manifestRevision: LogIndex
     var segmentCount: Int
+    var version: ClusterVersion
     var lastMerge: LogIndex
     var hasSpace: Bool
     var knowsHold: Bool
@@ -46,6 +47,7 @@ package struct MergeLeader: Sendable {
   package struct Observation: Sendable {
     package var committed: CommittedState
     package var members: Raft.Configuration
+    package var leader: Peer
     /// The reports of the members that have answered, including the leader.
     package var reports: [Peer: MemberReport]
     /// The members that answer but accept no entries, as on a full disk.
@@ -69,22 +71,20 @@ package struct MergeLeader: Sendable {
     package var rewrite: FileKeeper.Rewrite?
     /// The leader has no archive, and so cannot read the files that it has only an index of.
     package var lacksArchive = false
-    /// Where the leader's segments begin, if its merged files do not reach that far.
-    package var startAfterGap: LogIndex?
-    /// That gap precedes the first topic or plan, so a plan would move the start past it, and its records have not expired.
-    package var lacksRetainedRecords = false
     /// See ``StateBudget/needsFewerRuns``.
     package var needsFewerRuns = false
 
-    package init(committed: CommittedState, members: Raft.Configuration, reports: [Peer: MemberReport]) {
-      (self.committed, self.members, self.reports) = (committed, members, reports)
+    package init(committed: CommittedState, members: Raft.Configuration, leader: Peer, reports: [Peer: MemberReport]) {
+      self.committed = committed
+      self.members = members
+      self.leader = leader
+      self.reports = reports
     }
   }
 
   package enum Action: Sendable {
-    /// Sets the disk space that a quorum has at least: producers are refused once that is short. nil: no merge needs
-    /// space.
-    case setSpace(DiskSpace?)
+    /// Sets the disk space that a quorum has at least: producers are refused once that is short.
+    case setSpace(DiskSpace)
     /// The leader lacks merged files, and this member has all.
     case handOver(to: Peer)
     /// Commit the end of the pending merge.
@@ -161,22 +161,26 @@ package struct MergeLeader: Sendable {
     let voters = (accepting.count >= members.quorum ? accepting : answering).compactMap { observation.reports[$0] }
     // Use the disk space that a quorum has at least: one full disk decides nothing.
     let fullest = voters.sorted { $0.freeBytes > $1.freeBytes }[members.quorum - 1]
-    let space = DiskSpace(
-      freeBytes: fullest.freeBytes, totalBytes: fullest.diskBytes, segmentBytes: settings.segmentBytes)
+    let space = diskSpace(of: fullest, in: state)
     let isShort = space.pressure == .short
-    let estimate: [Action] = [.setSpace(state.needsMerges(with: settings.tiering) ? space : nil)]
+    let estimate: [Action] = [.setSpace(space)]
 
     let fileReports = observation.fileReports
     let copies = members.members.filter { fileReports[$0.peer]?.isCopy(of: state.manifest) == true }
-    if let other = observation.successorAfterLoss(segmentBytes: settings.segmentBytes, isQuorumShort: isShort) {
+    let isUnsettled = isShort || copies.count < members.members.count
+    // If producers are refused anyway, a short disk is no obstacle: only a plan can free space.
+    if let other = observation.successorAfterLoss(where: { isShort || diskSpace(of: $0, in: state).pressure != .short })
+    {
       return estimate + [.handOver(to: other)]
     }
-    // Records that a full disk made this node remove early are in no file: the next plan moves the start past them.
-    let awaitsFiles = observation.startAfterGap.map { $0 <= state.topics.neededFrom } ?? false
-    if !observation.lackingFiles.isEmpty || awaitsFiles || observation.lacksArchive,
+    if !observation.lackingFiles.isEmpty || observation.lacksArchive,
       let other = copies.first(where: { $0.role == .voter })
     {
       return estimate + [.handOver(to: other.peer)]
+    }
+    guard state.clusterVersion.has(.topics) else {
+      if !isUnsettled { nextRound = now + TimeAmount(settings.interval) }
+      return estimate
     }
 
     guard let retention = observation.retention, let ages = retention.ages else { return estimate }
@@ -193,11 +197,11 @@ package struct MergeLeader: Sendable {
         ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, time: time, at: now)
       return estimate + verdict + confirmErasure(observation, time: time)
     }
-    guard observation.awaitedVoters.isEmpty else { return estimate + confirmErasure(observation, time: time) }
+    guard observation.ownLoss == nil else { return estimate + confirmErasure(observation, time: time) }
 
     let request = PlanRequest(
       survey: survey, limits: limits(observation, space, at: now), ages: ages, observation: observation,
-      isUnsettled: isShort || copies.count < members.members.count)
+      isUnsettled: isUnsettled)
     guard let idle, idle.end == observation.committed.end, idle.lacking == observation.lackingFiles,
       idle.plan.pause?.holds(under: request.limits, now: time) == true
     else { return estimate + [.plan(request)] }
@@ -235,7 +239,7 @@ package struct MergeLeader: Sendable {
       let changes: [MergeChange] = [.finish(point: point.index, rewrite.files), .stored(folder, rewrite.files)]
       return [.commit(changes.map { .mergeChange($0, timestamp: time) })]
     }
-    let isRepair = plansRepair && point.job.files.isEmpty
+    let isRepair = (plansRepair && point.job.files.isEmpty) || point.job.fillsGaps
     let verdict = point.verdict(
       on: reports, quorum: isRepair ? observation.repairQuorum : observation.members.quorum,
       waitsForAll: waited < Self.slowMemberTimeout)
@@ -252,6 +256,12 @@ package struct MergeLeader: Sendable {
     guard verdict == .abandon else { return [.conclude(verdict)] }
     failures.note(point.job, stored: observation.committed.state.manifest.stored, at: now)
     return [.reportDisagreement(point.index), .conclude(verdict)]
+  }
+
+  private func diskSpace(of report: MemberReport, in state: DerivedState) -> DiskSpace {
+    DiskSpace(
+      freeBytes: report.freeBytes, totalBytes: report.diskBytes, segmentBytes: settings.segmentBytes,
+      needsMerges: state.needsMerges(with: settings.tiering))
   }
 
   private mutating func limits(
@@ -273,9 +283,7 @@ package struct MergeLeader: Sendable {
       // Without sorting, the memory for files would fill during a voter's outage, and producers would be refused.
       guard let report = observation.reports[voter] else { return observation.needsFewerRuns }
       guard !observation.refusing.contains(voter) else { return false }
-      let own = DiskSpace(
-        freeBytes: report.freeBytes, totalBytes: report.diskBytes, segmentBytes: settings.segmentBytes)
-      return own.allowsSorting && report.lackingFileCount == 0
+      return diskSpace(of: report, in: observation.committed.state).allowsSorting && report.lackingFileCount == 0
     }
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
     (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)
@@ -337,6 +345,6 @@ extension DerivedState {
   /// nil: there is no policy, or the cluster's version has no stored files.
   fileprivate func tiering(by policy: TierPolicy?) -> TierPolicy? { clusterVersion.has(.tiering) ? policy : nil }
 
-  /// Otherwise whole segments leave the disk, which needs no free space.
+  /// Otherwise whole segments leave the disk, which needs little free space.
   func needsMerges(with policy: TierPolicy?) -> Bool { !topics.isUnused || tiering(by: policy) != nil }
 }

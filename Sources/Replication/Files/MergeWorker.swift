@@ -39,24 +39,22 @@ struct MergeWorker {
   private let freeBytes = Gauge(label: "proglog_disk_free_bytes")
   private let requiredBytes = Gauge(label: "proglog_disk_required_bytes")
 
-  private static let lostSegments =
-    "its oldest segments are missing. Their records come back if another voter has them and there is no hold; "
-    + "otherwise stop it and put the files back, or restore a backup"
-
   init(files: NodeFiles) { (self.files, lastMerge, rate) = (files, files.now, MergeRate(fixed: files.settings.rate)) }
 
   mutating func applyManifest() async throws {
     defer { files.activity.withLock { $0 = "" } }
-    while let view = try await files.replica.fileView(), view.hasTopics {
+    while let view = try await files.replica.fileView() {
+      files.noteNeedForMerges(by: view.committed.state)
+      guard view.hasTopics else { return try await keepReserve(view) }
       rate.observe(appendedBytes: files.log.appendedBytes, at: files.now)
       switch try await keep(view.committed.state, leads: view.leads) {
       case .removeEntries(let end):
         failingSince = nil
-        report(lacking: 0, hasLostSegments: try await hasLostSegments(leads: view.leads))
+        report(lacking: 0)
         await copyHead(forStartBefore: end, view)
         try await removeEntries(before: end)
         try await uploadRewrite(of: view.committed.state.manifest)
-        try await keepReserve(view.committed.state)
+        try await keepReserve(view)
         return try await copyLeadersResult(view)
       case .fetch(let lacking):
         // After each rewrite, a follower lacks the new directories for a moment. That is no reason to be unready.
@@ -174,14 +172,17 @@ struct MergeWorker {
     }
   }
 
-  /// Takes the reserve once there is something to merge, and again when a shortage is over.
-  private func keepReserve(_ state: DerivedState) async throws {
+  /// Takes the reserve once there is something to free, and again when a shortage is over.
+  private func keepReserve(_ view: Replica.FileView) async throws {
+    let state = view.committed.state
     let space = files.space
     freeBytes.record(space.freeBytes)
     requiredBytes.record(space.requiredBytes)
     files.log.note(.freeingSpace, isOverdue: space.pressure != .ample)
-    files.replica.noteOwnSpace(state.needsMerges(with: files.tierPolicy) ? space : nil)
-    guard space.pressure != .short, state.manifest.pending == nil, !state.topics.isUnused,
+    files.replica.noteOwnSpace(space)
+    // A sole voter commits without anybody catching up.
+    let isUseful = files.needsMerges || view.status.configuration?.voters.count ?? 1 > 1
+    guard space.pressure != .short, state.manifest.pending == nil, isUseful,
       files.log.segmentCount > 1 || !state.manifest.files.isEmpty
     else { return }
     let wanted = space.reserveBytes(
@@ -191,14 +192,8 @@ struct MergeWorker {
     try await files.runBlocking { [files] in try files.reserve.resize(to: wanted) }
   }
 
-  private func hasLostSegments(leads: Bool) async throws -> Bool {
-    guard !files.log.isContiguous else { return false }
-    return try await files.runBlocking { [log = files.log] in log.hasLostOldestSegments(isComplete: leads) }
-  }
-
-  private func report(lacking: Int, hasLostSegments: Bool = false) {
+  private func report(lacking: Int) {
     lackingCount.record(lacking)
-    guard !hasLostSegments else { return files.replica.updateFiles { $0.lack = Self.lostSegments } }
     let lack =
       files.lacksArchive
       ? "it has no --archive-url, and cannot read the records that are only in object storage"

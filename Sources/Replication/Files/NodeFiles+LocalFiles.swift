@@ -12,7 +12,8 @@ extension NodeFiles: LocalFiles {
   /// The number of bytes that one call of ``verifyEntries(from:before:)`` reads: a second of a slow disk.
   private static let verifiedBytes = 64 << 20
 
-  func report(at time: Timestamp) -> MemberReport {
+  /// It may wait for the disk.
+  func report(at time: Timestamp) throws(LogError) -> MemberReport {
     let (files, disk) = (log.merged.localFiles, disk)
     var report = MemberReport(
       incarnation: replica.peer.incarnation.hexadecimal, time: time, freeBytes: disk.free, diskBytes: disk.all)
@@ -20,7 +21,12 @@ extension NodeFiles: LocalFiles {
     if lacksArchive { report.files.completeAt = nil }
     (report.fileCount, report.fileBytes) = (files.count, files.reduce(0) { $0 + $1.bytes })
     (report.lackingFileCount, report.segmentCount) = (log.merged.lacking.count, log.segmentCount)
-    (report.damagedSegmentCount, report.firstSegment) = (log.damage.count, log.firstSegment)
+    report.damagedSegmentCount = log.damage.count
+    let front = try log.front()
+    // Segments may have gone since.
+    report.firstSegment = front.index..<max(front.index, log.firstSegment?.upperBound ?? front.index)
+    report.firstOffset = front.offset
+    report.precedesTopics = front.precedesTopics
     report.activity = activity.withLock { $0 }
     return report
   }
@@ -28,8 +34,10 @@ extension NodeFiles: LocalFiles {
   package func report(withNames: Bool) -> EventLoopFuture<MemberReport> {
     let leads = replica.state.isLeader
     let clock = replica.clock.machine.time
+    let start = replica.state.views.proposed.start
     return environment.runBlocking { [self] in
-      var report = report(at: clock)
+      var report = try report(at: clock)
+      report.committedStart = start
       report.clock = clock
       report.deletion = deletion
       report.memoryLimitBytes = settings.memory.limitBytes

@@ -33,6 +33,7 @@ package final class NodeFiles: Sendable {
   /// Set while this node leads and has chosen its folder.
   let archiver = Mutex<Archiver?>(nil)
   let isStopping = Atomic(false)
+  private let isMerging = Atomic(false)
 
   /// Reads the hold and the findings from the disk, which blocks, and tells the replica. Call it before the replica's retention starts.
   package init(
@@ -48,7 +49,11 @@ package final class NodeFiles: Sendable {
       replica.remote.withFaults { $0.findings = findings }
     }
     let marker = try? environment.readSmallFile(ArchiveRecovery.markerPath(of: replica.log))
+    let state = log.derivedState
+    noteNeedForMerges(by: state)
+    let completeness = (try? log.front()).map { Completeness($0, by: state, isCurrent: false) } ?? .awaitsEntries
     replica.updateFiles { [note = noteFile.initial, hasTiering = tierPolicy != nil] in
+      $0.completeness = completeness
       $0.retention.note = note
       $0.hasTiering = hasTiering
       $0.hasArchive = settings.archiveURL != nil
@@ -70,7 +75,14 @@ package final class NodeFiles: Sendable {
 
   var space: DiskSpace {
     let disk = disk
-    return DiskSpace(freeBytes: disk.free, totalBytes: disk.all, segmentBytes: segmentBytes)
+    return DiskSpace(freeBytes: disk.free, totalBytes: disk.all, segmentBytes: segmentBytes, needsMerges: needsMerges)
+  }
+
+  /// Otherwise only whole segments leave the disk.
+  var needsMerges: Bool { isMerging.load(ordering: .relaxed) }
+
+  func noteNeedForMerges(by state: DerivedState) {
+    isMerging.store(state.needsMerges(with: tierPolicy), ordering: .relaxed)
   }
 
   /// This node's own. Nothing is deleted by these alone.
@@ -122,6 +134,30 @@ package final class NodeFiles: Sendable {
 
   func nodeStatus() async throws -> NodeStatus { try await replica.eventLoop.submit { self.replica.nodeStatus }.get() }
 
+  /// Returns the reports of those that answer.
+  func reports(of peers: [Peer], in status: NodeStatus) async -> [Peer: MemberReport] {
+    await withTaskGroup { tasks in
+      for peer in peers {
+        guard let address = status.rpcAddress(of: peer) else { continue }
+        tasks.addTask { (peer, try? await self.members.report(from: address, timeout: MergeDriver.askTimeout)) }
+      }
+      var reports: [Peer: MemberReport] = [:]
+      // Another incarnation of a node may answer at its address.
+      for await (peer, report) in tasks where report?.incarnation == peer.incarnation.hexadecimal {
+        reports[peer] = report
+      }
+      return reports
+    }
+  }
+
+  /// Returns the reports of a leader and of its followers that answer.
+  func reportsOfActiveMembers(in view: Replica.FileView) async throws -> [Peer: MemberReport] {
+    let status = view.status
+    var reports = await reports(of: status.raft.followers.filter(\.isActive).map(\.peer), in: status)
+    reports[status.peer] = try await runBlocking { try self.report(at: view.now) }
+    return reports
+  }
+
   func transferLeadership(to peer: Peer) {
     replica.eventLoop.execute { self.replica.transferLeadership(to: peer.id) { _ in } }
   }
@@ -144,6 +180,11 @@ package final class NodeFiles: Sendable {
         var leading = MergeDriver(files: self)
         await self.repeating("plan retention and merges") { try await leading.advanceMerges() }
       }
+      tasks.addTask {
+        var checker = CompletenessChecker(files: self)
+        await self.repeating("check that no segment is lost") { try await checker.check() }
+      }
+      tasks.addTask { await self.repeating("free the full disk") { try await FullDiskRelief(files: self).relieve() } }
       tasks.addTask {
         var repairing = SegmentRepairer(files: self)
         await self.repeating("repair a segment") { try await repairing.repairSegments() }

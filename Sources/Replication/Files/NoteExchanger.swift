@@ -10,8 +10,8 @@ import ReplicatedState
 
 /// Keeps the members' ``RetentionNote``s alike, ends a hold when the disks need the space, and reports holds and overdue erasure.
 ///
-/// The rounds go on when the hold is in the log. A member with a full disk accepts no entry behind a record, and would otherwise hear
-/// neither of a hold, which stops it from dropping expired segments, nor of its end, which lets it free its disk.
+/// The rounds go on when the hold is in the log. A member with a full disk accepts no entry behind a record, and up to 0.5.0
+/// it drops expired segments by itself unless a note tells it of the hold.
 struct NoteExchanger {
   private static let askTimeout = Duration.seconds(3)
   /// Between rounds while a member that is there has not answered.

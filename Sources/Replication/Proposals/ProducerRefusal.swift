@@ -5,7 +5,7 @@ import LogFormat
 enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
   /// The leader's own disk takes no records.
   case diskFull
-  /// The space left on a quorum's disks is reserved for merges.
+  /// The space left on a quorum's disks is needed to free more.
   case diskSpaceLow(DiskSpace)
   /// The smallest voter could not keep track of more records. The text is the remedy.
   case memoryFull(String)
@@ -31,7 +31,7 @@ enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
     case .diskFull: "producers are refused because the leader's disk takes no records; \(remedy)"
     case .diskSpaceLow(let space):
       "producers are refused because a quorum has only \(space.freeBytes >> 20) MiB of disk space free, and "
-        + "\(space.requiredBytes >> 20) MiB must stay free for merges; \(remedy)"
+        + "\(space.requiredBytes >> 20) MiB must stay free; \(remedy)"
     case .memoryFull(let remedy):
       "producers are refused because no memory is left to keep track of more records in so many partitions: \(remedy)"
     case .overloaded:

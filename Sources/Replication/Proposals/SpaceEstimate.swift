@@ -7,7 +7,7 @@ import CommitLog
 struct SpaceEstimate {
   /// By this node, since it started.
   private(set) var proposedBytes: UInt64 = 0
-  /// This node's own disk, which stands in for the quorum's from an election until the first reports. nil: no merge needs space.
+  /// This node's own disk, which stands in for the quorum's from an election until the first reports. It is nil until measured.
   var ownSpace: DiskSpace?
   private var known: (space: DiskSpace, includedBytes: UInt64)?
 
@@ -18,7 +18,7 @@ struct SpaceEstimate {
 
   mutating func roleChanged(isLeader: Bool) { reported(isLeader ? ownSpace : nil, includedBytes: proposedBytes) }
 
-  /// The remaining disk space, if merges need all of it and producers are to be refused.
+  /// The remaining disk space, if it must stay free and producers are to be refused.
   var shortage: DiskSpace? {
     guard case (var space, let includedBytes)? = known else { return nil }
     space.freeBytes -= min(space.freeBytes, proposedBytes - includedBytes)

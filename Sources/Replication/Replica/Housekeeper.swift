@@ -9,7 +9,7 @@ import ReplicatedState
 
 /// Removes segments from the front of the log, and is the only part of a node that does. It also counts the segments.
 ///
-/// The leader's decisions go through the log, so that all replicas start at the same offset. Unless a method says otherwise, call it
+/// Only a committed entry deletes, so that all replicas start at the same offset, and any other gap is a loss. Unless a method says otherwise, call it
 /// on the replica's event loop.
 final class Housekeeper: Sendable {
   private let log: Log
@@ -60,7 +60,7 @@ final class Housekeeper: Sendable {
 
   // MARK: Retention
 
-  /// Looks at the log's segments, removes those that the policy does not keep, and counts them.
+  /// Looks at the log's segments, counts them, and in cluster version 1 has a leader propose what the policy does not keep.
   func checkRetention(_ own: RetentionPolicy, of replica: Replica) {
     let known = replica.ages
     let ages = known ?? Ages(at: environment.time)
@@ -73,47 +73,31 @@ final class Housekeeper: Sendable {
       let status = replica.nodeStatus
       // The ages cannot date entries with which another leader has replaced the tail meanwhile.
       let isDated = known != nil && replica.state.clocks.keeper.lastTerm == lastTerm
-      // During a hold even a full disk keeps its segments. The leader ends the hold if a quorum needs the space.
-      let start = status.retention.isHeld || !isDated ? first.start : policy.start(of: segments, ages: ages)
       replica.noteCommitted()
       let views = replica.state.views
-      let limit = self.removeLeftovers(from: first, wantedStart: start, views, isFull: replica.state.disk.isFull)
-      guard let rule = policy.rule(for: segments, ages: ages) else { return }
-      if let limit, case let kept = max(first.start.nextOffset, views.proposed.start), kept < limit {
-        replica.record([Deletion(.records(.log, kept..<limit), by: rule)])
+      // With topics, merges remove what was agreed.
+      if !views.committed.hasTopics, !views.proposed.logStart.hasTopics {
+        self.removeRecords(before: views.proposed.start, upTo: views.end)
       }
       // The leader decides for all; with topics it does so as it merges. If this is not committed, the next check proposes it again.
-      if status.mayDelete, views.proposed.clusterVersion == .log, start.nextOffset > views.proposed.start {
-        replica.proposeRetention(of: views.proposed.start..<start.nextOffset, by: rule)
-      }
+      guard isDated, status.mayDelete, views.proposed.clusterVersion == .log,
+        let rule = policy.rule(for: segments, ages: ages),
+        case let start = policy.start(of: segments, ages: ages).nextOffset, start > views.proposed.start
+      else { return }
+      replica.proposeRetention(of: views.proposed.start..<start, by: rule)
     }
   }
 
-  /// Removes segments that are not to be kept and are there still: what the cluster has agreed on, where a full disk or an entry that
-  /// was not committed yet kept it from going; and on a full disk what has expired by a quorum's clocks and policy. To agree on
-  /// that the others would need free space, and this node the entries in between. Only committed entries are removed.
+  /// Removes the segments with records of `log` that a committed entry has deleted, if they are still there.
   ///
-  /// - Parameters:
-  ///   - first: the log's oldest segment.
-  ///   - wantedStart: where the policy wants the log to start.
-  /// - Returns: The offset before which it removes segments, if it does.
-  private func removeLeftovers(
-    from first: SegmentSummary, wantedStart: LogEnd, _ views: StateViews, isFull: Bool
-  ) -> Offset? {
-    let (end, agreed) = (views.end, views.proposed.start)
-    if views.committed.hasTopics || views.proposed.logStart.hasTopics {
-      // Merges remove what was agreed. The policy speaks for `log` alone; with other topics the leader keeps space free instead.
-      guard isFull, let derived = views.proposed.state, derived.topics.isUnused, derived.manifest.pending == nil else {
-        return nil
-      }
-    }
-    let limit = min(isFull ? max(wantedStart.nextOffset, agreed) : agreed, end.nextOffset)
-    // A segment without records is not worth the work for its own sake.
-    guard first.start != first.end, first.end.lastIndex <= end.lastIndex, first.end.nextOffset <= limit,
-      first.start.nextOffset < limit
-    else { return nil }
+  /// - Parameter end: The end of the entries that this node knows to be committed. Later ones stay.
+  func removeRecords(before start: Offset, upTo end: LogEnd) {
+    let limit = min(start, end.nextOffset)
+    guard let first = log.firstSegmentBounds, first.end.lastIndex <= end.lastIndex, first.end.nextOffset <= limit,
+      // A segment without records is not worth the work for its own sake.
+      first.start != first.end, first.start.nextOffset < limit
+    else { return }
     remove(before: limit, committed: end.lastIndex)
-    return limit
   }
 
   private func count(_ segments: [SegmentSummary], from start: LogEnd) {

@@ -14,7 +14,7 @@ extension Replica: ClusterControl {
       peer: peer, address: state.peers.address, clusterID: clusterID, raft: state.core.status,
       extent: state.views.logExtent,
       leaderless: state.cluster.leaderlessSince.map { Duration(environment.now - $0) })
-    status.problem = loss(status.raft) ?? problem ?? state.files.damage ?? waitForSuccessor ?? state.files.lack
+    status.problem = loss(status.raft) ?? problem ?? state.files.damage ?? lostSegments ?? state.files.lack
     // Every doubt about the records comes first: the operator takes a leader that refuses producers for a sound copy.
     if status.problem == nil { status.problem = powerLoss(status.raft) ?? producerRefusal?.description }
     if status.problem == nil { status.problem = readRefusal.map { "it serves no reads, because \($0): \($1)" } }
@@ -58,10 +58,27 @@ extension Replica: ClusterControl {
       + "entries that the leader lacks: \(Self.skipRemedy)"
   }
 
-  private var waitForSuccessor: String? {
-    guard state.isLeader, !state.files.awaitedVoters.isEmpty else { return nil }
-    return "its oldest segments are missing, so retention waits until \(state.files.awaitedVoters.names) can lead: "
-      + "start or repair such a voter, or remove it and lose those records"
+  private var lostSegments: String? {
+    guard let entries = state.files.completeness.lostEntries else { return nil }
+    let loss =
+      "its oldest segments are missing, with the entries from \(entries.lowerBound) up to \(entries.upperBound)"
+    return "\(loss): stop it and put the files back, or \(remedyForLostSegments)"
+  }
+
+  private var remedyForLostSegments: String {
+    let files = state.files
+    guard state.isLeader else {
+      return lastKnownVersion.has(.topics)
+        ? "wait for the leader to merge them, which needs a voter that has them and no hold"
+        : "replace it if another voter has them"
+    }
+    let stop = "Retention and merges wait meanwhile"
+    if let learner = files.holders.first(where: { state.cluster.members?.isVoter($0) == false }) {
+      return "run 'logctl cluster promote \(learner.id)', because that member has them. \(stop)"
+    }
+    guard files.holders.isEmpty else { return "wait until \(files.holders.names) can lead. \(stop)" }
+    let others = files.silentMembers.isEmpty ? "" : "start \(files.silentMembers.names), which may have them, "
+    return "\(others)restore a backup, or give them up with 'logctl cluster accept-loss'. \(stop)"
   }
 
   private var problem: String? {
@@ -169,7 +186,8 @@ extension Replica: ClusterControl {
     state.cluster.role = summary
     state.files.reports = [:]
     state.files.fullest = []
-    state.files.awaitedVoters = []
+    state.files.holders = []
+    state.files.silentMembers = []
     state.files.space.roleChanged(isLeader: state.isLeader)
     state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? environment.now : nil
     if PlantedNodeFault.leaderKnowsCommittedOnly.isPlanted, state.isLeader { state.views.forgetUncommitted() }
@@ -214,8 +232,9 @@ extension Replica: ClusterControl {
     if state.core.hasDiverged { return .diverged("\(Self.divergence): \(Self.divergenceRemedy)") }
     if state.disk.isStalled, !state.isLeader { return .diskStalled }
     // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
-    if let lack = state.files.damage ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
+    if let lack = state.files.damage ?? lostSegments ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
     if let missing = state.readers.missing { return .behind(missing: missing, why: state.disk.cause) }
+    if state.files.completeness == .awaitsEntries, !state.isLeader { return .unconfirmed }
     // Writers need the leader, whatever it can read.
     return state.readers.reportedFreshness == .fresh || state.isLeader ? .ready : .unconfirmed
   }

@@ -12,8 +12,10 @@ struct FileState {
   var space = SpaceEstimate()
   /// On a leader: the voters that had no more disk space than a quorum, when they were last asked.
   var fullest: [Peer] = []
-  /// On a leader: see ``MergeLeader/Observation/awaitedVoters``.
-  var awaitedVoters: [Peer] = []
+  var completeness = Completeness.whole
+  /// On a leader with a loss: the members that have some of the entries, and those that have not said.
+  var holders: [Peer] = []
+  var silentMembers: [Peer] = []
   /// A clause that describes the data this node is fetching; nil: nothing.
   var lack: String?
   /// The first damaged segment of this node, as a sentence; nil: none.
@@ -60,7 +62,9 @@ extension Replica {
 
   /// The same, with all that was acknowledged before the call.
   func confirmedFileView() async throws -> FileView? {
-    try await awaitQuorum { [self] confirmed in confirmEnd { confirmed.completeWith($0.mapError { $0 }) } }
+    try await awaitQuorum { [self] (confirmed: EventLoopPromise<Void>) in
+      confirmEnd { confirmed.completeWith($0.mapError { $0 }) }
+    }
     return try await fileView()
   }
 
@@ -77,10 +81,13 @@ extension Replica {
   }
 
   /// From any thread.
-  func noteOwnSpace(_ space: DiskSpace?) { eventLoop.execute { self.state.files.space.ownSpace = space } }
+  func noteOwnSpace(_ space: DiskSpace) { eventLoop.execute { self.state.files.space.ownSpace = space } }
 
   /// Commits what was planned by a view, unless a setting, the manifest or the hold has changed since.
-  func commit(_ entries: [RecordBatch], deleting deletions: [Deletion], plannedBy view: FileView) async throws {
+  ///
+  /// - Returns: whether the entries are known to be committed.
+  @discardableResult
+  func commit(_ entries: [RecordBatch], deleting deletions: [Deletion], plannedBy view: FileView) async throws -> Bool {
     try await commit(entries, deleting: deletions) { [self] in
       retentionStatus.note.hold == view.status.retention.note.hold
         && state.views.proposed.state?.manifest.revision == view.committed.state.manifest.revision
@@ -91,27 +98,29 @@ extension Replica {
 
   /// The same for a change that is true whatever has happened since.
   func commit(_ change: MergeChange) async throws {
-    try await commit([.mergeChange(change, timestamp: environment.time)], deleting: []) { true }
+    _ = try await commit([.mergeChange(change, timestamp: environment.time)], deleting: []) { true }
   }
 
   private func commit(
     _ entries: [RecordBatch], deleting deletions: [Deletion], if isCurrent: @escaping @Sendable () -> Bool
-  ) async throws {
+  ) async throws -> Bool {
     try await awaitQuorum { [self] done in
       proposeTurn()
-      guard !entries.isEmpty, decidesRetention, isCurrent() else { return done.succeed() }
+      guard !entries.isEmpty, decidesRetention, isCurrent() else { return done.succeed(false) }
       propose(entries) { error in
         if error == nil { self.record(deletions) }
-        done.succeed()
+        done.succeed(error == nil)
       }
     }
   }
 
   /// Runs `start` on the event loop. A cancelled task stops waiting, so that a node without a quorum can still shut down.
-  private func awaitQuorum(_ start: @escaping @Sendable (EventLoopPromise<Void>) -> Void) async throws {
-    let done = eventLoop.makePromise(of: Void.self)
+  private func awaitQuorum<Value: Sendable>(
+    _ start: @escaping @Sendable (EventLoopPromise<Value>) -> Void
+  ) async throws -> Value {
+    let done = eventLoop.makePromise(of: Value.self)
     eventLoop.execute { start(done) }
-    try await withTaskCancellationHandler {
+    return try await withTaskCancellationHandler {
       try await done.futureResult.get()
     } onCancel: {
       done.fail(CancellationError())
@@ -120,6 +129,20 @@ extension Replica {
 
   /// From any thread.
   func removeEntries(before end: LogIndex) { housekeeper.removeEntries(before: end) }
+
+  /// Whether the disk is full, and the segments hold nothing but the topic `log`.
+  func isFullWithoutTopics() async throws -> Bool {
+    try await eventLoop.submit { [self] in state.disk.isFull && hasOnlyLog }.get()
+  }
+
+  /// Removes records of `log` that another member knows a committed entry to have deleted. From any thread.
+  func removeRecords(before start: Offset) {
+    eventLoop.execute { [self] in
+      if hasOnlyLog, !state.core.hasDiverged { housekeeper.removeRecords(before: start, upTo: state.views.end) }
+    }
+  }
+
+  private var hasOnlyLog: Bool { state.views.proposed.topics?.isUnused == true }
 
   /// From any thread.
   func noteStart() { housekeeper.noteStart() }
@@ -138,11 +161,9 @@ extension Replica {
     (state.files.reports[member] ?? FileReport()).isCopy(of: state.views.committed.manifest)
   }
 
-  /// Once there are topics, a member that has not reported may have lost segments.
+  /// A member that has not reported may have lost segments.
   private func isProvenCopy(_ member: Peer) -> Bool {
-    guard isCopy(member) else { return false }
-    return state.files.reports[member] != nil || state.views.committed.state?.topics.isUnused != false
-      || (member == peer && log.isContiguous)
+    isCopy(member) && (state.files.reports[member] != nil || (member == peer && state.files.completeness == .whole))
   }
 
   /// The core counts entries only. Without this, replacing the members one by one would lose all that was merged.
@@ -155,8 +176,11 @@ extension Replica {
       return members[id].map { $0.role == .learner && !isCopy($0.peer) } == true ? .lacksFiles(id) : nil
     case .remove(let id), .demote(let id):
       let others = members.voters.filter { $0.id != id }
-      return members[id]?.role != .voter || others.contains(where: isProvenCopy)
-        ? nil : others.first.map { .lacksFiles($0.id) }
+      // A learner matters only if it is known to have what the voters lack.
+      guard let member = members[id], member.role == .voter || state.files.holders.contains(member.peer) else {
+        return nil
+      }
+      return others.contains(where: isProvenCopy) ? nil : others.first.map { .lacksFiles($0.id) }
     case .addLearner, .setAddress: return nil
     }
   }

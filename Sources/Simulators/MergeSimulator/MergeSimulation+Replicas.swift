@@ -87,8 +87,7 @@ extension MergeSimulation {
   }
 
   private func mayPlan(_ place: Int) throws -> Bool {
-    try !hasLostSegments(place)
-      && !replicas[place].log.lacksRetainedRecords(of: model.state, keptBy: limits.retention, ages: Ages(at: now))
+    Completeness(try replicas[place].log.front(), by: model.state, isCurrent: true) == .whole
   }
 
   private func hasGap(_ replica: MergingReplica) -> Bool {
@@ -96,7 +95,7 @@ extension MergeSimulation {
   }
 
   private func hasLostSegments(_ place: Int) -> Bool {
-    model.state.lacksNeededEntries(startingAt: replicas[place].log.start.nextIndex)
+    model.state.topics.neededFrom.rawValue > 0 && hasGap(replicas[place])
   }
 
   /// A server does not plan during a pause, so nothing may come up in it.
