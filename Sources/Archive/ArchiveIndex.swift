@@ -221,19 +221,26 @@ package struct ArchiveIndex: Sendable {
   /// All moments that can be restored, in order.
   package var periods: [ClosedRange<Timestamp>] {
     var periods: [ClosedRange<Timestamp>] = []
-    for base in bases.sorted(by: { $0.time < $1.time }) {
-      guard let until = reach(of: base), until >= base.time else { continue }
-      let earlier = periods.last?.contains(base.time) == true ? periods.popLast() : nil
-      periods.append((earlier?.lowerBound ?? base.time)...max(until, earlier?.upperBound ?? until))
+    for next in bases.compactMap(period).sorted(by: { $0.lowerBound < $1.lowerBound }) {
+      let earlier = (periods.last?.contains(next.lowerBound) == true ? periods.popLast() : nil) ?? next
+      periods.append(earlier.lowerBound...max(next.upperBound, earlier.upperBound))
     }
     return periods
+  }
+
+  /// The period of a base whose clock was ahead begins where that clock was set back.
+  private func period(of base: Base) -> ClosedRange<Timestamp>? {
+    guard let until = reach(of: base) else { return nil }
+    if base.time <= until { return base.time...until }
+    let later = pieces.lazy.filter { $0.entries.upperBound > base.entries.upperBound && $0.until <= until }
+    return later.min { $0.precedes($1) }.map { $0.until...until }
   }
 
   /// - Parameter time: nil: the newest moment, provided that no later entries lie beyond a gap.
   package func backup(at time: Timestamp?) throws(ArchiveError) -> Backup {
     if let wanted = time ?? latestTime {
       let cut = time.flatMap { TimeCut(at: $0, in: pieces) }
-      for base in bases.reversed() where time == nil || base.time <= wanted {
+      for base in bases.reversed() where time == nil || base.time <= wanted || cut?.follows(base) == true {
         guard let until = reach(of: base),
           time == nil ? until == wanted : until >= wanted || cut?.precedesSetBack == true
         else { continue }

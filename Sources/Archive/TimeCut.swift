@@ -9,6 +9,8 @@ struct TimeCut {
 
   /// Whatever was acknowledged before the time comes before this entry.
   let end: LogIndex
+  /// The entries before this one were appended before the time, whatever their clock said. nil if no piece shows that.
+  private let certainEnd: LogIndex?
   /// nil unless a clock was set back by more than skew explains.
   let note: String?
   /// Whether the cut lies before the clock was set back, so that the newest piece may have an earlier time.
@@ -36,7 +38,13 @@ struct TimeCut {
         + "\(time.rfc3339) is taken as the clock had it \(wasBehind ? "before" : "after") that"
     }
     end = all[chosen].entries.upperBound
+    certainEnd = all[...chosen].last { $0.until <= time }?.entries.upperBound
     self.note = note
+  }
+
+  /// Whether a base has nothing from after the time. Its own time does not tell if its clock was later set back.
+  func follows(_ base: ArchiveIndex.Base) -> Bool {
+    note != nil && certainEnd.map { base.entries.upperBound <= $0 } == true
   }
 
   /// The microseconds by which a piece is later than the one before it.

@@ -1,4 +1,5 @@
 import LogFormat
+import ReplicatedState
 import Testing
 
 @testable import Archive
@@ -57,6 +58,30 @@ import Testing
     // This clock has only leapt over the time, which is yet to come.
     let ahead = index(bases: [(1..<3, 100)], pieces: [(1..<5, 100), (4..<7, 9010), (6..<9, 120)])
     #expect(throws: ArchiveError.self) { try ahead.backup(at: time(130)) }
+  }
+
+  /// The corrected clock's base has the same entries, and so is listed first. Or the store was down, and it came late.
+  @Test(arguments: [(1..<7, 120), (1..<12, 150)] as [(Range<UInt64>, Int64)])
+  func `The base of a clock that was ahead restores the moments after the correction`(
+    entries: Range<UInt64>, second: Int64
+  ) throws {
+    var index = index(
+      bases: [(1..<3, 100), (1..<7, 9010), (entries, second)],
+      pieces: [(1..<5, 100), (4..<7, 9010), (6..<9, 120), (8..<10, 130), (9..<11, 140), (10..<12, 150)])
+    var history = ClockHistory()
+    history.resume(at: time(100), hold: nil)
+    history.step(to: time(9000), hold: nil)
+    history.run(until: time(9010))
+    history.step(to: time(120), hold: nil)
+    let ages = Ages(history, now: time(150), quorum: QuorumTime(ofOnlyVoter: time(150)))
+    index.remove(Set(index.garbage(before: time(125), oldestFiles: [], ages: ages)))
+    try #require(index.bases.first?.time == time(9010))
+
+    let backup = try index.backup(at: time(135))
+    #expect(backup.base.time == time(9010) && backup.end == LogIndex(11))
+    #expect(index.periods == [time(120)...time(150)])
+    // The base may have entries from after this time.
+    #expect(throws: ArchiveError.self) { try index.backup(at: time(115)) }
   }
 
   @Test func `A refusal after a clock was set back does not advise the refused time`() throws {
