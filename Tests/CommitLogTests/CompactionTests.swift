@@ -50,6 +50,46 @@ import Testing
     #expect(throws: TopicBatchError.count(2, lastOffsetDelta: 2)) { try TopicBatch(decoding: &left[0]) }
   }
 
+  /// With few keys the states of records cover only the first offsets, and the keys decide the rest.
+  @Test(arguments: [3, 40, 5000])
+  func `The newest record of each key stays, also when the keys are read in steps`(keyCount: Int) throws {
+    let (batchCount, batchSize) = (UInt64(300), UInt64(4))
+    let tombstoneEnd = batchCount * batchSize / 2
+    var newest: [Int: (offset: UInt64, isTombstone: Bool)] = [:]
+    let batches = (0..<batchCount).map { number in
+      var builder = TopicBatch.Builder()
+      for offset in number * batchSize..<(number + 1) * batchSize {
+        let key = Int(offset * offset % 1009) % keyCount
+        let isTombstone = offset % 11 == 0
+        newest[key] = (offset, isTombstone)
+        builder.append(
+          key: ByteBuffer(string: "\(key)"), value: isTombstone ? nil : ByteBuffer(string: "v"), timestamp: Self.time)
+      }
+      var batch = builder.finish()
+      batch.stamp(baseOffset: Offset(number * batchSize), term: Term(1))
+      return batch
+    }
+    func read(from offset: Offset) -> [TopicBatch] { Array(batches.drop { $0.nextOffset <= offset }) }
+    var keys = KeyCache()
+    // All steps but the last end within a batch.
+    for end in Array(stride(from: 101, to: batchCount * batchSize, by: 100)) + [batchCount * batchSize] {
+      let compaction = MergeJob.Compaction(end: Offset(end), tombstoneEnd: Offset(tombstoneEnd))
+      let compactor = try keys.compactor(of: .log, compaction, from: Offset(0), maximumKeys: .max, read: read)
+      keys.keep(compactor, of: .log, maximumKeys: .max)
+      guard end == batchCount * batchSize else { continue }
+      var survivors = Survivors(compactor, from: Offset(0), method: .keptCodecs)
+      let kept =
+        try batches.flatMap { try survivors.take(MergedBatch(contents: .topic($0), appendTime: Self.time)) }
+        + survivors.flush()
+      let offsets = try kept.flatMap { kept -> [UInt64] in
+        var bytes = kept.batch.buffer
+        return try TopicBatch(decoding: &bytes, mayHaveHoles: true).records.map(\.offset.rawValue)
+      }
+      #expect(compactor.keyCount == newest.count)
+      #expect(offsets == newest.values.filter { !$0.isTombstone || $0.offset >= tombstoneEnd }.map(\.offset).sorted())
+    }
+  }
+
   @Test func `Files from before a compaction are outdated once its tombstones begin to age`() throws {
     var settings = TopicSettings()
     settings.cleanup = .compact

@@ -8,33 +8,20 @@ struct Compactor {
   /// The batches from an offset on; at least one.
   typealias Read = (Offset) throws -> [TopicBatch]
 
-  /// Stands for a key in 128 bits. Each process hashes with a secret of its own, so nobody can choose keys that collide, and a
-  /// collision by chance would not be repeated by a quorum.
-  private struct Digest: Hashable {
-    private let high: Int
-    private let low: Int
-
-    init(_ key: Slice<UnsafeRawBufferPointer>) {
-      var hasher = Hasher()
-      hasher.combine(key.count)
-      hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: key))
-      var second = hasher
-      second.combine(true)
-      (high, low) = (hasher.finalize(), second.finalize())
-    }
-  }
-
   private let start: Offset
   /// Behind the last batch whose keys are known.
   private(set) var end: Offset
   private var tombstoneEnd = Offset(0)
-  private var newest: [Digest: Offset] = [:]
+  private var newest = KeyTable()
+  private var states: RecordStates
   private var aborts = Aborts()
 
   var keyCount: Int { newest.count }
 
   init(_ compaction: MergeJob.Compaction, from start: Offset, maximumKeys: Int, read: Read) throws {
-    (self.start, end) = (start, start)
+    self.start = start
+    end = start
+    states = RecordStates(from: start)
     try readKeys(for: compaction, maximumKeys: maximumKeys, read)
   }
 
@@ -67,8 +54,18 @@ struct Compactor {
       }
       guard !isAborted(batch) else { continue }
       try batch.recordPayload().forEachRecord { frame, bytes in
-        if let key = frame.key { newest[Digest(bytes[key])] = batch.baseOffset.advanced(by: frame.offsetDelta) }
+        note(frame, in: bytes, at: batch.baseOffset.advanced(by: frame.offsetDelta))
       }
+    }
+  }
+
+  private mutating func note(_ frame: TopicRecordFrame, in bytes: UnsafeRawBufferPointer, at offset: Offset) {
+    guard let key = frame.key else { return }
+    let known = newest.raise(KeyTable.Digest(bytes[key]), to: offset) ?? offset
+    // A batch in which an earlier merge has ended is read again, so the known record may be the later one.
+    if known != offset { states.set(.superseded, at: min(known, offset), keyCount: keyCount) }
+    if known <= offset {
+      states.set(frame.isTombstone ? .newestTombstone : .newestValue, at: offset, keyCount: keyCount)
     }
   }
 
@@ -102,8 +99,19 @@ struct Compactor {
   /// Records without a key are from before the topic was compacted; nothing replaces them.
   func keeps(_ frame: TopicRecordFrame, in bytes: UnsafeRawBufferPointer, at offset: Offset) -> Bool {
     guard let key = frame.key else { return true }
-    return (frame.value != nil || offset >= tombstoneEnd) && newest[Digest(bytes[key])] ?? offset <= offset
+    guard frame.value != nil || offset >= tombstoneEnd else { return false }
+    return switch states[offset] {
+    case .newestValue, .newestTombstone: true
+    case .superseded: false
+    case .unknown: newest[KeyTable.Digest(bytes[key])] ?? offset <= offset
+    }
   }
+
+  /// Whether it is known without a look at the records that they all stay, and that none is a tombstone.
+  func keepsAll(of batch: TopicBatch) -> Bool { states.all(in: batch.baseOffset..<batch.nextOffset, are: .newestValue) }
+
+  /// Whether it is known without a look at the records that they all go.
+  func keepsNone(of batch: TopicBatch) -> Bool { states.all(in: batch.baseOffset..<batch.nextOffset, are: .superseded) }
 }
 
 /// Makes batches of what compaction leaves.
@@ -143,7 +151,10 @@ struct Survivors {
     if batch.isControl {
       return compactor.keepsMarker(at: batch.baseOffset) ? flush() + [(merged, batch.baseOffset)] : []
     }
-    guard batch.count > 0, !compactor.isAborted(batch) else { return [] }
+    guard batch.count > 0, !compactor.isAborted(batch), !compactor.keepsNone(of: batch) else { return [] }
+    if batch.baseOffset >= start, compactor.keepsAll(of: batch) {
+      return flush() + [(MergedBatch(contents: .topic(batch.outsideTransaction), appendTime: merged.appendTime), nil)]
+    }
     let records = try batch.recordPayload()
     var kept: [TopicRecordFrame] = []
     records.forEachRecord { frame, bytes in
