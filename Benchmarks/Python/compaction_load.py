@@ -223,8 +223,9 @@ class ProgLogSide:
         self.version = self.node.log_lines("began a cluster")[0]["version"]
 
     def fill(self, topic: str, batches: Iterator[bytes]) -> None:
-        self.cluster.logctl("cluster", "hold")
-        self.cluster.create([NewTopic(topic, 1, config={"cleanup.policy": "compact"})])
+        # No record is old enough, so compaction waits.
+        settings = {"cleanup.policy": "compact", "min.compaction.lag.ms": str(RECORDS_AGE_MILLISECONDS)}
+        self.cluster.create([NewTopic(topic, 1, config=settings)])
         connection = Connection(self.node.host, self.node.ports["kafka"])
 
         def receive() -> None:
@@ -240,13 +241,15 @@ class ProgLogSide:
                 receive()
         for _ in range(unanswered):
             receive()
+        # This only closes the open segment, as the last record does in Kafka. Both then need just one compaction.
+        self.cluster.logctl("log", "merge")
 
-    def compact(self) -> Outcome:
-        assert not self.node.metric("proglog_merge_read_bytes_total", 0), "ProgLog has merged during its hold"
+    def compact(self, topic: str) -> Outcome:
+        assert not self.node.metric("proglog_merge_read_bytes_total", 0), "ProgLog has merged too early"
         os.sync()
         bytes_before = disk_bytes(self.data)
         start = process_seconds(self.node.process.pid)
-        self.cluster.logctl("cluster", "resume")
+        self.cluster.logctl("topics", "alter", topic, "--config", "min.compaction.lag.ms=0")
         merge = self.cluster.site.start("merge", LOGCTL, "log", "merge", *self.cluster.access)
         assert merge.process.wait(COMPACTION_SECONDS) == 0, merge.output()
         bytes_after = settled_disk_bytes(self.data)
@@ -274,7 +277,7 @@ def measure(case: Case, kafka: KafkaSide, parent: str) -> None:
         produced = kafka.fill(case, JSON_BYTES)
         proglog.fill(case.topic, kafka.batches(case.topic))
         theirs = kafka.compact(case.topic, produced)
-        ours = proglog.compact()
+        ours = proglog.compact(case.topic)
         expected = live_records(kafka.cluster, case.topic)
         assert expected[0] == produced.keys, f"{case.name}: Kafka has {expected[0]} records of {produced.keys} keys"
         found = live_records(proglog.cluster, case.topic)
