@@ -8,6 +8,8 @@ package enum PlantedSpaceFault: String, CaseIterable, Sendable {
   case wholeRunsGo
   /// Finished jobs go only from the start of their partition.
   case jobsGoFromStartOnly
+  /// Setting `retention.ms=-1` keeps the finished jobs of a topic that follows its queues, as release 0.5.0 does.
+  case unlimitedAgeKeepsJobs
 
   #if PLANTED_BUGS
   @TaskLocal package static var planted: PlantedSpaceFault?

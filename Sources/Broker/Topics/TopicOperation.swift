@@ -1,4 +1,5 @@
 import LogFormat
+import PlantedFaults
 import RegistryCore
 package import ReplicatedState
 
@@ -39,7 +40,8 @@ package struct TopicOperation: Sendable {
 
   /// Returns the change with ``TopicSettings/succeeding(_:)`` applied to its settings.
   func change(after table: TopicTable) -> TopicChange {
-    switch change {
+    if PlantedSpaceFault.unlimitedAgeKeepsJobs.isPlanted { return change }
+    return switch change {
     case .create(let id, let name, let partitions, let settings):
       .create(
         id: id, name: name, partitions: partitions, settings: settings.succeeding(table.topic(named: name)?.settings))

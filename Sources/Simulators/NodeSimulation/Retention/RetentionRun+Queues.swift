@@ -49,9 +49,9 @@ extension RetentionRun {
   }
 
   /// Sets up the manual's first queue, and fails its first job. Drawn settings rarely let anything after that job go.
-  func createPlainQueue() throws {
+  func createPlainQueue(topicSettings: [String: String]) throws {
     let name = "emails"
-    try createTopic(name, partitions: 1, [:], by: .admin)
+    try createTopic(name, partitions: 1, topicSettings, by: .admin)
     guard let topic = model.topic(named: name) else { return }
     try createQueue(name, on: topic, [ModelQueue.deadLetterSetting: "\(name).dead"], by: .admin) { true }
     for _ in 0..<Self.firstProduces { try produce(to: topic) }

@@ -14,6 +14,7 @@ package final class RetentionRun {
 
   private static let operationsPerRun = 80...200
   private static let plainQueuePercent = 15
+  private static let unlimitedAgePercent = 50
 
   let site: RetentionSite
   var model: RetentionModel
@@ -34,11 +35,14 @@ package final class RetentionRun {
   private var term: Term?
   private var lastSerial = 0
   private let hasPlainQueue: Bool
+  /// The topic of that queue has `retention.ms=-1`, as a mirror or a tool of Kafka sets it.
+  private let hasUnlimitedAge: Bool
 
   init(seed: UInt64, transcript: Transcript?) {
     site = RetentionSite(seed: seed, transcript: transcript)
     dice = Dice(seed: seed, stream: "users")
     hasPlainQueue = Dice.draws("a plain queue", percent: Self.plainQueuePercent, seed: seed)
+    hasUnlimitedAge = Dice.draws("an unlimited age", percent: Self.unlimitedAgePercent, seed: seed)
     model = RetentionModel(rules: site.drawRules(&dice), version: Int(site.cluster.settings.versions.initial.rawValue))
     let queueFactor = pick([1, 1, 3])
     for operation in RetentionOperation.allCases
@@ -75,7 +79,7 @@ package final class RetentionRun {
   private func play() throws {
     try formCluster()
     while anyTopic() == nil { try perform(.createTopic) }
-    if hasPlainQueue { try createPlainQueue() }
+    if hasPlainQueue { try createPlainQueue(topicSettings: hasUnlimitedAge ? ["retention.ms": "-1"] : [:]) }
     if operations.contains(.createQueue), pick([true, true, false]) { try perform(.createQueue) }
     for _ in 0..<dice.within(Self.operationsPerRun) { try perform(pick(operations)) }
     if model.areDisksShort { try fillDisks() }
