@@ -42,6 +42,33 @@ import Testing
     #expect(cluster.values(of: "b") == ["one"] && cluster.values(of: "d") + cluster.values(of: "e") == [])
   }
 
+  /// Commits the values one by one, and returns the messages that feed them to d instead of delivering them.
+  private mutating func withhold(_ values: String...) -> [TestCluster.Packet] {
+    allowFeeds()
+    for value in values {
+      cluster.propose(value, at: "a")
+      cluster.deliver { !$0.isTo("d") }
+    }
+    let withheld = cluster.intercept { $0.isTo("d") }
+    #expect(withheld.count == values.count)
+    return withheld
+  }
+
+  @Test(arguments: [[2, 1, 0], [1, 2], [0, 2]])
+  mutating func `Fed entries that are overtaken or lost are repeated at once`(arrivals: [Int]) {
+    let withheld = withhold("one", "two", "three")
+    for position in arrivals { cluster.deliver(withheld[position]) }
+    cluster.deliver()
+    #expect(cluster.values(of: "d") == ["one", "two", "three"])
+    #expect(cluster.violations == [])
+  }
+
+  @Test mutating func `A source repeats one message, however many were rejected behind a gap`() {
+    for packet in withhold("one", "two", "three", "four").dropFirst() { cluster.deliver(packet) }
+    cluster.deliver { !$0.isTo("d") }
+    #expect(cluster.intercept { $0.isTo("d") }.count == 1)
+  }
+
   @Test mutating func `The learners of a lost follower move, and come back with it`() {
     allowFeeds()
     cluster.isolate("b")

@@ -17,6 +17,8 @@ struct LearnerFeed: Sendable {
   private var match: LogIndex
   private var inflight: Deque<(last: LogIndex, bytes: Int)> = []
   private var inflightBytes = 0
+  /// The learner has reported a gap, and gets one message at a time until it makes progress.
+  private var isProbing = false
 
   init(_ order: FeedOrder, at now: Instant, _ settings: Settings) {
     learner = order.learner
@@ -28,6 +30,7 @@ struct LearnerFeed: Sendable {
 
   /// The bytes that may be sent now; nil when nothing may.
   func allowance(_ settings: Settings) -> Int? {
+    guard !isProbing || inflight.isEmpty else { return nil }
     let free = settings.maximumInflightBytes - inflightBytes
     return fetch == nil && !isPaused && free > 0 ? min(free, settings.maximumMessageBytes) : nil
   }
@@ -52,6 +55,18 @@ struct LearnerFeed: Sendable {
     match = index
     next = max(next, index.following)
     progressAt = now
+    isProbing = false
     while let first = inflight.first, first.last <= index { inflightBytes -= inflight.removeFirst().bytes }
+  }
+
+  /// Goes back to the first entry that the learner has not flushed. Every message behind a gap is rejected, and only the first
+  /// rejection counts.
+  mutating func rejected(previous: LogIndex) {
+    guard !isProbing, previous > match else { return }
+    isProbing = true
+    next = match.following
+    fetch = nil
+    inflight.removeAll()
+    inflightBytes = 0
   }
 }

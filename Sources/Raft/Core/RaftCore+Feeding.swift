@@ -52,15 +52,21 @@ extension RaftCore {
   }
 
   mutating func feedAnswered(_ response: AppendResponse, by learner: Peer) {
-    guard case .accepted(_, let flushed) = response.result, let position = feedPosition(of: learner) else { return }
-    feeds[position].acknowledged(min(flushed.index, log.lastIndex), at: now.instant)
+    guard let position = feedPosition(of: learner) else { return }
+    switch response.result {
+    case .accepted(_, let flushed): feeds[position].acknowledged(min(flushed.index, log.lastIndex), at: now.instant)
+    case .rejected(let previous, _): feeds[position].rejected(previous: previous)
+    case .staleTerm: break
+    }
   }
 
   // MARK: On the learner
 
   mutating func handleFedEntries(_ request: AppendRequest, from source: Peer) {
     guard role == .follower, leader != nil, request.isContiguous, sharesHistory(with: request) else { return }
-    // The source repeats what does not fit, and the leader steps in if that does not help.
-    if accept(request) { following.source = source }
+    // The source then repeats the entries, and the leader steps in if that does not help. A source of release 0.5.0 ignores
+    // the rejection, and repeats them after an election timeout.
+    guard accept(request) else { return reject(request.previous, to: source) }
+    following.source = source
   }
 }

@@ -119,7 +119,7 @@ extension RaftCore {
     append(Array(new))
   }
 
-  private mutating func reject(_ previous: EntryID, to sender: Peer) {
+  mutating func reject(_ previous: EntryID, to sender: Peer) {
     let hint = log.lastPossibleMatch(at: min(previous.index, log.lastIndex), term: previous.term)
     send(
       .appendResponse(
