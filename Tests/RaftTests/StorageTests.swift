@@ -139,6 +139,33 @@ struct StorageTests {
     #expect(cluster.violations == [])
   }
 
+  @Test("a leader steps down for full followers that cannot take its last records", arguments: [false, true])
+  func followersFillUp(demotesOne: Bool) {
+    var cluster = TestCluster(voters: ["a", "b", "c"])
+    cluster.elect("a")
+    cluster.propose("one", at: "a")
+    cluster.deliver()
+    for name in ["b", "c"] { cluster.nodes[name]?.isFullOfRecords = true }
+    cluster.propose("two", at: "a")
+    if demotesOne { cluster.change(.demote(NodeID("c")), at: "a") }
+    cluster.run(for: .seconds(20))
+    #expect(cluster.values(of: "a") == ["one"])
+    // An entry without records, such as one that deletes, is committed again.
+    #expect(cluster.role(of: "a") == .leader && cluster.commit(of: "a") == cluster["a"].status.lastIndex.rawValue)
+    #expect(cluster.violations == [])
+  }
+
+  @Test("a leader stays, and answers reads, if its full followers could not elect another")
+  func onlyFollowerFillsUp() {
+    var cluster = TestCluster(voters: ["a", "b"])
+    cluster.elect("a")
+    let term = cluster.term(of: "a")
+    cluster.nodes["b"]?.isFullOfRecords = true
+    cluster.propose("one", at: "a")
+    cluster.run(for: .seconds(20))
+    #expect(cluster.role(of: "a") == .leader && cluster.term(of: "a") == term)
+  }
+
   @Test("two logs that three full disks cannot follow do not keep the lead between them")
   func twoAheadOfAFullQuorum() {
     let names = ["a", "b", "c", "d", "e"]

@@ -17,6 +17,7 @@ extension RaftCore {
     if let marks = leadership?.commitMarks { leadership?.commitMarks = (marks.later, commitIndex) }
     if !hasCommittedInTerm, configuration.quorum > 1 { checkFollowing(configuration) }
     checkReadable(configuration)
+    stepDownIfQuorumRefuses(configuration)
     stepDownIfFollowersWaitForDisk(configuration)
   }
 
@@ -26,6 +27,21 @@ extension RaftCore {
     guard log.lastIndex > commitIndex, let followers = leadership?.followers else { return }
     let blocked = followers.filter(\.lacksUnreadableEntry).map(\.peer)
     guard !blocked.isEmpty, !configuration.hasQuorum({ isActive($0) && !blocked.contains($0) }) else { return }
+    wasNotFollowed = true
+    becomeFollower(term: term, leader: nil)
+  }
+
+  /// Followers whose disks have filled up cannot take this leader's last records, nor the entry behind them that would free space.
+  /// If they are a quorum, they can elect one of them, which replaces those records.
+  private mutating func stepDownIfQuorumRefuses(_ configuration: Configuration) {
+    guard log.lastIndex > commitIndex, let followers = leadership?.followers else { return }
+    let refusing = followers.filter { isActive($0.peer) && $0.setbacks.isRefusal && $0.held == $0.match }.map(\.peer)
+    // They may lack the entry with the newest members, too.
+    let isChanging = configurations.newest.map { $0.index > commitIndex } ?? false
+    let known = [configuration, isChanging ? configurations.previous?.configuration : nil].compactMap(\.self)
+    guard !configuration.hasQuorum({ !refusing.contains($0) }),
+      known.contains(where: { $0.hasQuorum(refusing.contains) })
+    else { return }
     wasNotFollowed = true
     becomeFollower(term: term, leader: nil)
   }
