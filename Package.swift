@@ -636,7 +636,8 @@ let allTargets: [Target] =
       name: "KafkaServerTests",
       dependencies: [
         "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "ConfigFiles", "GroupProtocols",
-        "KafkaProtocol", "KafkaServer", "LogFormat", "ReplicaInterface", "ReplicatedState", "TestSupport", nioCore,
+        "KafkaProtocol", "KafkaServer", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "TestSupport",
+        nioCore,
       ], swiftSettings: swiftSettings),
     .testTarget(
       name: "HTTPAPITests",

@@ -17,7 +17,7 @@ struct FollowerLag {
   /// The names of the members.
   var lagging: Set<String> { Set(recoveries.keys) }
 
-  /// - Parameter matches: by name, the last entry that each follower has flushed; only followers that are being replicated to.
+  /// - Parameter matches: by name, the last entry that each follower has flushed; only followers that answer.
   mutating func observe(
     _ matches: [String: LogIndex], committed: LogIndex, at now: NIODeadline, electionTimeout: TimeAmount
   ) {
@@ -32,7 +32,8 @@ struct FollowerLag {
   }
 
   mutating func observe(_ status: Raft.Status, at now: NIODeadline, electionTimeout: TimeAmount) {
-    let matches = status.followers.filter { $0.isActive && $0.isReplicating }.map { ($0.peer.id.name, $0.match) }
+    // A follower that lags is probed most of the time, and each late acknowledgement ends that for a moment. So probed ones count too.
+    let matches = status.followers.filter(\.isActive).map { ($0.peer.id.name, $0.match) }
     observe(Dictionary(matches) { $1 }, committed: status.commitIndex, at: now, electionTimeout: electionTimeout)
   }
 }
