@@ -494,7 +494,8 @@ let allTargets: [Target] =
     .target(
       name: "RaftSimulator",
       dependencies: [
-        "Basics", "CommitLog", "LogFormat", "Raft", "ReplicatedState", "SimulatorCore", nioCore, collections,
+        "Basics", "CommitLog", "LogFormat", "Raft", "ReplicatedState", "Replication", "SimulatorCore", nioCore,
+        collections,
       ], path: "Sources/Simulators/RaftSimulator", swiftSettings: swiftSettings),
     .target(
       name: "GossipSimulator", dependencies: ["Gossip", "SimulatorCore"], path: "Sources/Simulators/GossipSimulator",

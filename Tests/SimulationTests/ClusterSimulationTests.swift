@@ -33,11 +33,11 @@ struct ClusterSimulationTests {
     #expect(excused.isWithinBounds, "\(excused)")
   }
 
-  @Test("too many excused runs fail a campaign", arguments: [(0, true), (155, true), (156, false)])
+  @Test("too many excused runs fail a campaign", arguments: [(0, true), (35, true), (36, false)])
   func excusedShare(count: Int, passes: Bool) {
     let excused = ExcusedRuns(of: 10_000) { $0 == .readsExcused ? count : 0 }
     #expect(excused.isWithinBounds == passes)
-    #expect(excused.description.contains("no reads with full disks \(count) (at most 155)"))
+    #expect(excused.description.contains("no reads with full disks \(count) (at most 35)"))
   }
 
   @Test("a seed repeats its run, event for event")
@@ -70,7 +70,7 @@ struct ClusterSimulationTests {
     let rare: [CoveragePoint] = [
       .crash, .pause, .wipe, .hungDisk, .refusedWrite, .bridge, .oneWayPartition, .truncation, .rejection,
       .snapshotInstalled, .transferDone, .preVoteRefused, .checkQuorumStepDown, .deduplicated, .removed, .promoted,
-      .shortenedLog, .rolledBackLog, .lossFound, .lossEnded, .tailVerified,
+      .shortenedLog, .rolledBackLog, .lossFound, .lossEnded, .tailVerified, .refusedForShortage,
     ]
     for point in rare { #expect(coverage[point] > 0, "\(point.label)") }
   }
@@ -93,7 +93,6 @@ struct ClusterSimulationTests {
     arguments: [
       PlantedRaftFault.voteForgottenOnStepDown, .voteAnsweredBeforeDurable, .acknowledgedBeforeFlush, .nonVoterCounts,
       .leaderCountsUnflushed, .stalePreVoteCounts, .earlierTermCommittedByCounting, .staleVoteInRaisedTerm,
-      .idleWithoutSpace,
     ])
   func plantedBug(_ bug: PlantedRaftFault) async throws {
     try await find(bug) { seed in
@@ -113,6 +112,17 @@ struct ClusterSimulationTests {
     try await find(bug) { seed in
       let plan = ClusterPlan(seed: seed, events: Self.events * 6)
       return plan.voters >= 3 && plan.faults.contains { $0.kind == .shortenedLog } ? plan : nil
+    }
+  }
+
+  /// Longer runs on small disks, which other processes have to fill.
+  @Test(
+    "a node that does nothing without space is found",
+    .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
+  func plantedIdleness() async throws {
+    try await find(.idleWithoutSpace) { seed in
+      let plan = ClusterPlan(seed: seed, events: Self.events * 6)
+      return plan.faults.contains { $0.kind == .filledByOthers } ? plan : nil
     }
   }
 

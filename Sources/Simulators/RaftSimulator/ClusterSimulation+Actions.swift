@@ -2,6 +2,7 @@ import CommitLog
 import LogFormat
 import Raft
 import ReplicatedState
+import Replication
 import SimulatorCore
 
 /// Carries out and checks a core's actions.
@@ -187,6 +188,7 @@ extension ClusterSimulation {
   private func roleChanged(to summary: RoleSummary, on node: SimulatedNode) throws(Violation) {
     let previous = node.role
     node.role = .init(role: summary.role, term: summary.term, leader: summary.leader)
+    node.spaceEstimate.roleChanged(isLeader: node.isLeader)
     if summary.role == .leader {
       if previous.role != .leader || previous.term != summary.term { try becomesLeader(node) }
     } else if previous.role == .leader {

@@ -44,6 +44,13 @@ extension ClusterSimulation {
       let hasReserve = dice.chance(perMille: 700) || plan.smallDisks != nil
       if !hasReserve { node.disk.fullToTheLast += 1 }
       apply(.fullDisk(slot: node.slot, isSlow: isSlow, hasReserve: hasReserve), of: fault)
+    case .filledByOthers:
+      coverage.hit(.filledByOthers)
+      let isEverywhere = dice.chance(perMille: 500)
+      for node in nodes where isEverywhere || dice.chance(perMille: 600) {
+        node.smallDisk?.fill(beside: node.storage.byteCount)
+      }
+      apply(.filledByOthers, of: fault)
     case .symmetricPartition, .oneWayPartition, .bridge, .isolation: partition(fault, &dice)
     case .stuckLeader: cutOffAndHang(dice.pick(nodes.filter(\.isLeader)) ?? target(&dice), fault, &dice)
     case .laggard:
@@ -74,6 +81,12 @@ extension ClusterSimulation {
     }
   }
 
+  /// Other processes do most harm once they can keep all that they take, and before the leader refuses producers anyway.
+  func awaitsRecords(_ fault: PlannedFault) -> Bool {
+    guard fault.kind == .filledByOthers, let disks = plan.smallDisks, disks.retentionDelay != nil else { return false }
+    return nodes.allSatisfy { $0.freeBytes > disks.mostForeignBytes }
+  }
+
   /// The leader half of the time, or whoever holds itself for it.
   private func target(_ dice: inout Dice) -> SimulatedNode {
     let leaders = nodes.filter(\.isLeader)
@@ -102,8 +115,9 @@ extension ClusterSimulation {
       nodes[slot].disk.full -= 1
       if isSlow { nodes[slot].disk.slow -= 1 }
       if !hasReserve { nodes[slot].disk.fullToTheLast -= 1 }
+    case .filledByOthers: for node in nodes { node.smallDisk?.endFilling() }
     case .laggard(let slot, let cuts):
-      for node in nodes where node.slot != slot { try removeFront(of: node, through: node.applied) }
+      for node in nodes where node.slot != slot { try removeFront(of: node, through: removable(on: node)) }
       for (sender, receiver) in cuts { network.repair(from: sender, to: receiver) }
     case .cuts(let cuts): for (sender, receiver) in cuts { network.repair(from: sender, to: receiver) }
     case .lossBurst: network.lossBursts -= 1
@@ -145,11 +159,17 @@ extension ClusterSimulation {
     }
   }
 
-  /// Retention: of what is committed and on the disk only.
+  /// The last entry that may be removed from the front. On large disks a fault stands in for any merge or retention, but small
+  /// ones get no space that a committed entry has not freed.
+  func removable(on node: SimulatedNode) -> UInt64 {
+    plan.smallDisks == nil
+      ? node.applied : min(node.applied, node.storage.lastIndex(before: node.retainedFrom).rawValue)
+  }
+
   private func removeFront(of node: SimulatedNode, _ dice: inout Dice) throws(Violation) {
     let first = node.storage.start.nextIndex.rawValue
-    guard node.applied >= first else { return }
-    try removeFront(of: node, through: first + dice.below(node.applied - first + 1))
+    guard case let last = removable(on: node), last >= first else { return }
+    try removeFront(of: node, through: first + dice.below(last - first + 1))
   }
 
   func removeFront(of node: SimulatedNode, through last: UInt64) throws(Violation) {

@@ -14,11 +14,11 @@ extension ClusterSimulation {
     network.isHealed = true
     healedAt = now
     // With somebody down, full disks may lack each other's records until some of them go.
-    let canMissSome = plan.smallDisks?.isDueAtOnce ?? true
+    let canMissSome = plan.smallDisks?.retentionDelay == nil
     let down = plan.recoversWithMinorityDown && canMissSome ? expendable() : []
     for node in down { try crash(node) }
     for node in nodes where !node.isRunning && !down.contains(where: { $0 === node }) { try start(node) }
-    let end = now + Self.progressTimeout + (plan.smallDisks == nil ? 0 : SmallDisks.delay)
+    let end = now + Self.progressTimeout + (plan.smallDisks?.retentionDelay ?? 0)
     phase = down.isEmpty ? .recovery(until: end) : .minorityDown(until: end)
     demandEntry()
     heap.push(.progressCheck, at: now + Self.checkInterval)
@@ -84,26 +84,12 @@ extension ClusterSimulation {
 
   /// Time is up.
   func judgeProgress() throws(Violation) {
-    guard waitsForSpace || waitsForLostEntries else {
+    guard fullDisksLeaveNoQuorum || waitsForLostEntries else {
       throw Violation(.liveness, missing() ?? "everything is well, too late")
     }
     note("== only disk space, or a voter that is down, could help")
-    coverage.hit(waitsForSpace ? .progressExcusedByFullDisk : .progressExcusedByLostEntries)
+    coverage.hit(fullDisksLeaveNoQuorum ? .progressExcusedByFullDisk : .progressExcusedByLostEntries)
     phase = .done
-  }
-
-  /// Whether progress has to wait for disk space. Half of an even number of voters is no quorum: if one voter is full
-  /// and the other half has more of the log, nothing can be committed, not even a removal, until somebody frees space.
-  /// The same holds if one voter is gone for good, is down until the end, or has no space for entries that it lost. The
-  /// configuration in force counts, committed or not.
-  private var waitsForSpace: Bool {
-    (nodes.map(\.configuration) + [oracle.configuration]).compactMap(\.?.configuration).contains { members in
-      let voters = members.voters
-      let isOneShort =
-        voters.count.isMultiple(of: 2) || hasDeadVoters || lacksSpaceForLostEntries(in: members)
-        || voters.contains { !nodes[SimulatedNode.slot(of: $0.id)].isRunning }
-      return isOneShort && nodes.contains { $0.lacksSpace && voters.contains($0.peer) }
-    }
   }
 
   /// Describes the first liveness condition that is not met; nil if all are.

@@ -74,12 +74,6 @@ extension ClusterSimulation {
     guard node.loss != nil else { throw Violation(.loss, "\(node.id) says that it has lost entries") }
   }
 
-  /// A voter that has no space for what it has lost neither follows a log that has those entries nor votes for one that lacks them.
-  /// So it is as good as down.
-  func lacksSpaceForLostEntries(in configuration: Configuration) -> Bool {
-    nodes.contains { configuration.isVoter($0.peer) && $0.lacksSpace && $0.loss?.isRepaired == false }
-  }
-
   /// The node with the loss may be unable to vote for any other. Then those others must be a quorum by themselves.
   var waitsForLostEntries: Bool {
     guard !nodes.contains(where: \.isLeader) else { return false }

@@ -183,16 +183,12 @@ extension ClusterSimulation {
   private func hasSpace(for batches: [RecordBatch], on node: SimulatedNode) -> Bool {
     guard batches.contains(where: { $0.kind == .records }) else { return node.disk.fullToTheLast == 0 }
     guard node.disk.full == 0 else { return false }
-    return hasSpace(for: batches.reduce(0) { $0 + $1.byteCount }, on: node)
-  }
-
-  private func hasSpace(for bytes: Int, on node: SimulatedNode) -> Bool {
-    plan.smallDisks.map { node.storage.byteCount + bytes <= $0.capacities[node.slot] } ?? true
+    return batches.reduce(0) { $0 + $1.byteCount } <= node.freeBytes
   }
 
   /// For records.
   func hasSpaceAgain(_ node: SimulatedNode) -> Bool {
-    node.disk.full == 0 && hasSpace(for: SmallDisks.returningBytes, on: node)
+    node.disk.full == 0 && SmallDisks.returningBytes <= node.freeBytes
   }
 
   /// The core has cut from its log what the disk did not take.

@@ -2,6 +2,7 @@ import DequeModule
 import LogFormat
 import Raft
 import ReplicatedState
+import Replication
 import SimulatorCore
 
 /// The handling of client requests in a node's shell: deduplication, acknowledgements, reads.
@@ -45,6 +46,11 @@ extension ClusterSimulation {
       case .gap: return refuseOutOfOrder(request)
       }
     }
+    guard node.spaceEstimate.shortage == nil else {
+      coverage.hit(.refusedForShortage)
+      return reply(to: request, .tryLater)
+    }
+    node.spaceEstimate.proposed(bytes: batch.byteCount * SmallDisk.scale)
     let number = ask(request, on: node)
     try step(node, .propose([batch], RequestID(number)))
   }

@@ -25,8 +25,8 @@ package final class ClusterSimulation {
     case reply(ClientReply)
     case rashChange(slot: Int)
     case administratorWakes
-    /// The shell looks at what retention removes; on small disks only.
-    case retention(slot: Int)
+    /// The shell looks at its disk space and at retention; on small disks only.
+    case housekeeping(slot: Int)
     case progressCheck
   }
 
@@ -111,14 +111,17 @@ package final class ClusterSimulation {
           clock: NodeClock(rate: plan.clockRates[slot], offset: dice.below(.seconds(1_000_000))),
           storage: isMember ? MemoryStorage(first: first) : MemoryStorage()))
     }
-    for node in nodes { try start(node) }
+    for node in nodes {
+      node.smallDisk = plan.smallDisks.map { SmallDisk($0, slot: node.slot) }
+      try start(node)
+    }
     for client in plan.clients {
       clients.append(makeClient(client, position: clients.count))
       heap.push(.clientWakes(clients.count - 1), at: now + dice.below(client.pause))
     }
     for position in plan.faults.indices { heap.push(.fault(position), at: plan.faults[position].time) }
     heap.push(.administratorWakes, at: now + .milliseconds(1))
-    if plan.smallDisks != nil { for slot in nodes.indices { heap.push(.retention(slot: slot), at: now) } }
+    if plan.smallDisks != nil { for slot in nodes.indices { heap.push(.housekeeping(slot: slot), at: now) } }
   }
 
   /// The entry that all members start with, unless one of them bootstraps the cluster.
@@ -165,7 +168,10 @@ package final class ClusterSimulation {
     case .timer(let slot, let run): if nodes[slot].run == run { try timerFires(on: nodes[slot]) }
     case .diskDone(let slot, let run): if nodes[slot].run == run { try diskDone(on: nodes[slot]) }
     case .input(let slot, let run, let input): if nodes[slot].run == run { try give(input, to: nodes[slot]) }
-    case .fault(let position): if case .faults = phase { try begin(plan.faults[position]) }
+    case .fault(let position):
+      guard case .faults = phase else { return }
+      if awaitsRecords(plan.faults[position]) { return heap.push(happening, at: now + .milliseconds(50)) }
+      try begin(plan.faults[position])
     case .faultEnds(let number): try endFault(number)
     case .start(let slot): if case .faults = phase, !nodes[slot].isRunning { try start(nodes[slot]) }
     case .clientWakes(let position): try wake(position)
@@ -175,7 +181,7 @@ package final class ClusterSimulation {
       var dice = Dice(seed: self.dice.next())
       if case .faults = phase { try changeRashly(at: nodes[slot], &dice) }
     case .administratorWakes: try administrate()
-    case .retention(let slot): try retain(on: nodes[slot])
+    case .housekeeping(let slot): try keepHouse(on: nodes[slot])
     case .progressCheck: try checkProgress()
     }
   }

@@ -1,7 +1,8 @@
 /// How often what is rare happened, so that a run that met nothing is not taken for one that withstood it.
 package enum CoveragePoint: Int, CaseIterable, Sendable {
   // Faults.
-  case crash, crashOfAll, restart, lostWrites, tornAppend, pause, resume, wipe, slowDisk, hungDisk, fullDisk
+  case crash, crashOfAll, restart, lostWrites, tornAppend, pause, resume, wipe, slowDisk, hungDisk, fullDisk,
+    filledByOthers
   case symmetricPartition, oneWayPartition, bridge, isolation, lossBurst, disconnection, clockJump, retention
   case minorityDown, shortenedLog, rolledBackLog, lossFound, lossEnded, tailVerified, electionDelayed, membersSkipped
   case lost, doubled, overtaken, brokenInFlight
@@ -9,7 +10,7 @@ package enum CoveragePoint: Int, CaseIterable, Sendable {
   case bootstrap, election, preVoteRefused, voteRefused, checkQuorumStepDown, truncation, rejection, hintSkips,
     staleTerm
   case snapshotSent, snapshotInstalled, fetch, emptyFetch, refusedWrite, probedStorage, leaderRefusedWrite,
-    refusedWithoutSpace, ledWithoutSpace
+    refusedWithoutSpace, refusedForShortage, startLearned, ledWithoutSpace
   case configurationReverted, learnerAdded, promoted, demoted, removed, leaderRemovedItself, changeRefused
   case changeInProgressRefused, notCaughtUpRefused, noQuorumRefused
   case transferAsked, transferDone, transferTimedOut, refusedDuringTransfer, overloaded, notLeader

@@ -8,8 +8,8 @@ package struct ExcusedRuns: CustomStringConvertible {
   }
 
   private static let excuses = [
-    Excuse(point: .readsExcused, what: "no reads with full disks", mostPerMille: 15),
-    Excuse(point: .progressExcusedByFullDisk, what: "no progress with full disks", mostPerMille: 2),
+    Excuse(point: .readsExcused, what: "no reads with full disks", mostPerMille: 3),
+    Excuse(point: .progressExcusedByFullDisk, what: "no progress with full disks", mostPerMille: 3),
     Excuse(point: .progressExcusedByLostEntries, what: "no leader after lost entries", mostPerMille: 5),
   ]
   /// Runs that are allowed beyond the share, which a short campaign may exceed by chance.

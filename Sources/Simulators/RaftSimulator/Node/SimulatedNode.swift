@@ -1,7 +1,9 @@
+import CommitLog
 import DequeModule
 import LogFormat
 import Raft
 import ReplicatedState
+import Replication
 import SimulatorCore
 
 /// A core with its disk, and the shell around it.
@@ -53,6 +55,9 @@ final class SimulatedNode {
   private(set) var run: UInt32 = 0
   var storage: any ReplicaStorage
   var disk = DiskQueue()
+  /// nil: the disk is full only as a fault.
+  var smallDisk: SmallDisk?
+  var spaceEstimate = SpaceEstimate()
   var mirror: LogMirror
   var role = Standing()
   var configuration: ConfigurationHistory.Entry?
@@ -106,6 +111,8 @@ final class SimulatedNode {
   var isResponsive: Bool { core != nil && pauses == 0 }
   var isLeader: Bool { core != nil && role.role == .leader }
   var address: String { "\(id):8400" }
+  var space: DiskSpace? { smallDisk?.space(beside: storage.byteCount) }
+  var freeBytes: Int { smallDisk?.freeBytes(beside: storage.byteCount) ?? .max }
 
   // MARK: Life
 
@@ -119,6 +126,8 @@ final class SimulatedNode {
     verified = restored.start.nextIndex.rawValue - 1
     applied = verified
     lacksSpace = false
+    smallDisk?.releaseReserve()
+    spaceEstimate = SpaceEstimate()
     retainedFrom = restored.start.nextOffset
     appliedState = storage.stateAtStart
     heard = heard.map { _ in now }

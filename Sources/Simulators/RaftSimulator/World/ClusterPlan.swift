@@ -1,3 +1,4 @@
+import Basics
 import Raft
 package import SimulatorCore
 
@@ -45,6 +46,8 @@ package struct ClusterPlan: Sendable {
   let recoversWithMinorityDown: Bool
   /// A node that starts after a crash cannot tell whether its disk has kept its last write.
   package let crashesLosePower: Bool
+  /// After a loss of power, a voter waits at most so many nanoseconds for a member with a longer log.
+  let longestWaitForLog: UInt64
 
   /// About so many events happen in a second of such a run.
   private static let eventsPerSecond: UInt64 = 200
@@ -56,13 +59,13 @@ package struct ClusterPlan: Sendable {
     voters = dice.pick([1, 2, 3, 3, 3, 3, 4, 5, 5]) ?? 3
     learners = dice.chance(perMille: 250) ? 1 : 0
     slots = min(6, max(voters + learners, 3) + dice.below(2))
-    smallDisks = SmallDisks(seed: seed, slots: slots)
+    var smallDisks = SmallDisks(seed: seed, slots: slots)
     bootstraps = dice.chance(perMille: 200)
     var settings = Self.drawSettings(&dice)
     // A log that has space again has it for what a leader sends at once; and no disk is full of what is not committed.
     if let smallDisks {
       settings.maximumMessageBytes = min(settings.maximumMessageBytes, SmallDisks.returningBytes)
-      settings.maximumUncommittedBytes = min(settings.maximumUncommittedBytes, smallDisks.keptBytes / 4)
+      settings.maximumUncommittedBytes = min(settings.maximumUncommittedBytes, smallDisks.segmentBytes)
     }
     self.settings = settings
     network = Self.drawNetwork(&dice)
@@ -80,6 +83,12 @@ package struct ClusterPlan: Sendable {
     var powerDice = Dice(seed: seed ^ 0x504F_5752)
     crashesLosePower = powerDice.chance(perMille: 300)
     faults += Self.drawLosses(until: horizon, after: faults.count, Dice(seed: seed ^ 0x4C4F_5353))
+    longestWaitForLog = crashesLosePower ? 2 * settings.absentMemberTimeout.nanoseconds : 0
+    smallDisks?.delayRetention(by: longestWaitForLog)
+    self.smallDisks = smallDisks
+    if smallDisks != nil {
+      faults += Self.drawFilling(until: horizon, after: faults.count, Dice(seed: seed ^ 0x4649_4C4C))
+    }
   }
 
   private static func drawSettings(_ dice: inout Dice) -> Settings {
@@ -115,7 +124,7 @@ package struct ClusterPlan: Sendable {
   /// (Groce et al., "Swarm testing", 2012).
   private static func drawFaults(until horizon: VirtualTime, _ dice: inout Dice) -> [PlannedFault] {
     let share = dice.pick([200, 400, 700]) ?? 400
-    let kinds = FaultKind.allCases.filter { !FaultKind.losses.contains($0) && dice.chance(perMille: share) }
+    let kinds = FaultKind.allCases.filter { !FaultKind.drawnSeparately.contains($0) && dice.chance(perMille: share) }
     guard !kinds.isEmpty else { return [] }
     let meanPause = dice.pick([UInt64.milliseconds(200), .milliseconds(700), .seconds(2)]) ?? .seconds(1)
     let longest = dice.pick([UInt64.milliseconds(500), .seconds(2), .seconds(5)]) ?? .seconds(2)
@@ -142,6 +151,16 @@ package struct ClusterPlan: Sendable {
         time: .zero + dice.below(horizon.nanoseconds), duration: .milliseconds(10) + dice.below(.seconds(2)),
         seed: dice.next())
     }
+  }
+
+  private static func drawFilling(until horizon: VirtualTime, after others: Int, _ source: Dice) -> [PlannedFault] {
+    var dice = source
+    guard dice.chance(perMille: 600) else { return [] }
+    return [
+      PlannedFault(
+        number: others, kind: .filledByOthers, time: .zero + dice.below(horizon.nanoseconds / 3),
+        duration: .milliseconds(10) + dice.below(.seconds(5)), seed: dice.next())
+    ]
   }
 
   private static func drawClients(_ dice: inout Dice) -> [PlannedClient] {

@@ -7,8 +7,11 @@ package enum FaultKind: String, CaseIterable, Sendable {
   case transfer, membership, rashMembership, retention, producerEpoch
   // The disk loses what was acknowledged.
   case shortenedLog, rolledBackLog
+  // Other processes take the free space of small disks, and keep some of it for good.
+  case filledByOthers
 
   static let losses = [shortenedLog, rolledBackLog]
+  static let drawnSeparately = losses + [filledByOthers]
 }
 
 /// A fault of a run: when, for how long, and where, which its seed decides when it comes.

@@ -1,30 +1,38 @@
 import SimulatorCore
 
-/// Disks that clients fill, and that nothing but retention empties.
+/// Disks that clients and other processes fill, and that nothing but retention empties.
 struct SmallDisks: Sendable {
-  /// Bytes of batches that each has space for. Entries without records have space besides, which a log keeps for them.
+  /// The bytes of batches that each has space for. Entries without records have space besides, which a log keeps for them.
   let capacities: [Int]
-  /// The number of bytes that retention keeps.
-  let keptBytes: Int
-  /// Whether records are due from the beginning; else only some time after everything has healed, and until then all is full and is to
-  /// be read.
-  let isDueAtOnce: Bool
+  /// The server's rules on disk space count in segments. The simulated logs have none.
+  let segmentBytes: Int
+  /// The time after healing from which records expire; nil: they do from the beginning.
+  private(set) var retentionDelay: UInt64?
 
-  /// Longer than `longestSilence`.
-  static let delay = UInt64.seconds(45)
   /// For how long no read may be answered when all nodes are well: some elections that lead to nothing.
   static let longestSilence = UInt64.seconds(40)
-  /// The disk space that must be free before a log takes records again: several batches of the simulated clients.
-  static let returningBytes = 600
+  /// Retention begins this long after the last deadline for reads, so that it cannot be what gets them answered.
+  private static let margin = UInt64.seconds(5)
+  /// The disk space that must be free before a log takes records again: more than a batch of the simulated clients.
+  static let returningBytes = 300
+  private static let segmentsPerDisk = 10
+
+  /// The number of bytes that retention keeps.
+  var keptBytes: Int { 2 * segmentBytes }
+  /// Another process keeps no more for good. Any more, and retention could not free enough for producers.
+  var mostForeignBytes: Int { 4 * segmentBytes }
 
   /// Draws small disks for some runs; nil for the others. It uses a seed of its own, so that the rest of the plan is
   /// the same with or without them.
   init?(seed: UInt64, slots: Int) {
     var dice = Dice(seed: seed ^ 0x4655_4C4C)
     guard dice.chance(perMille: 125) else { return nil }
-    let capacity = dice.within(2000...6000)
+    let capacity = dice.within(4000...7000)
     capacities = (0..<slots).map { _ in capacity + dice.below(300) }
-    keptBytes = capacity / 3
-    isDueAtOnce = dice.chance(perMille: 500)
+    segmentBytes = capacity / Self.segmentsPerDisk
+    retentionDelay = dice.chance(perMille: 500) ? nil : Self.longestSilence + Self.margin
   }
+
+  /// The deadline for reads may begin only after this wait.
+  mutating func delayRetention(by wait: UInt64) { retentionDelay? += wait }
 }

@@ -1,0 +1,49 @@
+import CommitLog
+
+/// The space on one node's small disk.
+struct SmallDisk {
+  /// One simulated byte stands for so many real ones, which makes a segment about as large as the server's default.
+  static let scale = 128 << 10
+
+  /// The log shares a volume of this size with other data, so two segments' worth must stay free.
+  private static let segmentsPerVolume = 32
+
+  private let capacity: Int
+  private let plan: SmallDisks
+  /// Another process has taken these.
+  private var foreignBytes = 0
+  /// See `MergeReserve`.
+  private var reserveBytes = 0
+
+  init(_ plan: SmallDisks, slot: Int) {
+    capacity = plan.capacities[slot]
+    self.plan = plan
+  }
+
+  /// The bytes that records can take, which excludes the reserve.
+  func freeBytes(beside logBytes: Int) -> Int { max(0, capacity - foreignBytes - reserveBytes - logBytes) }
+
+  /// The space as the node reports it.
+  func space(beside logBytes: Int) -> DiskSpace {
+    DiskSpace(
+      freeBytes: Self.real(max(0, capacity - foreignBytes - logBytes)),
+      totalBytes: Self.real(Self.segmentsPerVolume * plan.segmentBytes), segmentBytes: Self.real(plan.segmentBytes),
+      needsMerges: false)
+  }
+
+  /// Takes the reserve unless the disk is short.
+  mutating func keepReserve(beside logBytes: Int) {
+    guard case let space = space(beside: logBytes), space.pressure != .short else { return }
+    reserveBytes = Int(space.reserveBytes(largestFileBytes: 0, preallocationBytes: 0)) / Self.scale
+  }
+
+  mutating func releaseReserve() { reserveBytes = 0 }
+
+  /// Another process takes all that is free.
+  mutating func fill(beside logBytes: Int) { foreignBytes += freeBytes(beside: logBytes) }
+
+  /// That process gives back what it may not keep for good.
+  mutating func endFilling() { foreignBytes = min(foreignBytes, plan.mostForeignBytes) }
+
+  private static func real(_ bytes: Int) -> UInt64 { UInt64(bytes * scale) }
+}
