@@ -48,6 +48,13 @@ package final class PeerConnection: ChannelInboundHandler {
     var clusterID: String?
   }
 
+  /// Messages that precede all others.
+  struct Preface {
+    /// It changes with the messages.
+    var number = 0
+    var messages: [Message] = []
+  }
+
   private enum Phase {
     case greeting
     case open
@@ -96,6 +103,8 @@ package final class PeerConnection: ChannelInboundHandler {
   var isUnflushed = false
   /// Whether anything was sent that may be lost.
   private(set) var hasSent = false
+  /// The number of the last ``Preface`` that this connection has carried.
+  private var sentPreface = 0
   /// Small frames on their way into one write.
   private var gathered = ByteBuffer()
   private var unflushed = (messages: 0, bytes: 0)
@@ -301,8 +310,16 @@ extension PeerConnection {
   /// Sends with the next `flush`.
   ///
   /// - Returns: false when it does not: too much waits already, or it is not open.
-  func send(_ message: Message) -> Bool {
+  func send(_ message: Message, after preface: Preface = Preface()) -> Bool {
     guard let context, phase == .open, context.channel.isWritable else { return false }
+    if exchange(&sentPreface, with: preface.number) != preface.number {
+      for part in preface.messages { write(part, context) }
+    }
+    write(message, context)
+    return true
+  }
+
+  private func write(_ message: Message, _ context: ChannelHandlerContext) {
     unflushed.messages += 1
     hasSent = true
     if Self.isSmall(message) {
@@ -314,7 +331,6 @@ extension PeerConnection {
       writeGathered(context)
       for buffer in codec.encode(message) { write(buffer, context) }
     }
-    return true
   }
 
   private static func isSmall(_ message: Message) -> Bool {

@@ -42,6 +42,7 @@ package final class PeerHub: PeerTransport {
   var refusals = LogThrottle(interval: .seconds(10))
   var failures = LogThrottle(interval: .seconds(10))
   var twinReports = LogThrottle(interval: .seconds(60))
+  private var preface = PeerConnection.Preface()
   private var unflushed: [PeerConnection] = []
   private var unreported: [Peer] = []
   private var stopped: EventLoopPromise<Void>?
@@ -83,7 +84,9 @@ package final class PeerHub: PeerTransport {
   package func send(_ message: Message, to peer: Peer) {
     let lane = PeerLane(for: message)
     let remote = remotes[peer]
-    guard let connection = remote?.route(lane), connection.send(message) else { return drop(lane, remote, peer) }
+    guard let connection = remote?.route(lane), connection.send(message, after: preface) else {
+      return drop(lane, remote, peer)
+    }
     if lane == .data, let remote {
       _ = remote.losses.step(.sent)
       watchBacklog(of: remote, peer)
@@ -91,6 +94,10 @@ package final class PeerHub: PeerTransport {
     guard !connection.isUnflushed else { return }
     connection.isUnflushed = true
     unflushed.append(connection)
+  }
+
+  package func setPreface(_ messages: [Message]) {
+    preface = PeerConnection.Preface(number: preface.number + 1, messages: messages)
   }
 
   private func drop(_ lane: PeerLane, _ remote: RemotePeer?, _ peer: Peer) {

@@ -259,6 +259,15 @@ tests:
       - eval_time: 5m
         expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
         exp_samples: [{labels: '{alertname="ProgLogUnverifiedVote", pod="a-1"}', value: 1}]
+  - name: a member whose history differs from its leader's
+    interval: 1m
+    input_series:
+      - {series: 'proglog_raft_diverged{pod="a-0"}', values: 0x10}
+      - {series: 'proglog_raft_diverged{pod="a-1"}', values: 1x10}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count by (alertname, pod) (ALERTS{alertstate="firing", pod!=""})
+        exp_samples: [{labels: '{alertname="ProgLogMemberDiverged", pod="a-1"}', value: 1}]
   - name: groups that keep up, lag for a moment, and stay behind through a change of leader
     interval: 1m
     input_series:

@@ -59,6 +59,59 @@ struct DivergenceTests {
     #expect(transcript == ["b: →a accepted term 3 matched 4 flushed 4"])
   }
 
+  /// Terms 1 to `count`, of two entries each. Term n has the origin n, unless it is `reused`.
+  private func history(ofTerms count: UInt64, reused: UInt64? = nil) throws -> [LeaderHistory] {
+    var terms = TermHistory()
+    for term in 1...count { terms.append(Term(term), at: LogIndex(2 * term - 1)) }
+    let messages = LeaderHistory.messages(for: terms) {
+      Timestamp(microseconds: $0.rawValue == reused ? -1 : Int64($0.rawValue))
+    }
+    let codec = MessageCodec(maximumFrameBytes: 1 << 10)
+    return try messages.map { message in
+      var frame = ByteBuffer()
+      codec.encode(message, into: &frame)
+      return try #require(try codec.decode(&frame).flatMap(LeaderHistory.init))
+    }
+  }
+
+  @Test("a leader's history shows each reused term and each replaced entry", arguments: [1, 2, 32, 33, 70] as [UInt64])
+  func historyContradicts(count: UInt64) throws {
+    func contradicts(_ parts: [LeaderHistory], committed: EntryID?) -> Bool {
+      parts.contains { $0.contradicts(committed: committed) { Timestamp(microseconds: Int64($0.rawValue)) } }
+    }
+    let sound = try history(ofTerms: count)
+    for term in 1...count {
+      #expect(contradicts(try history(ofTerms: count, reused: term), committed: nil))
+      #expect(!contradicts(sound, committed: .at(2 * term - 1, term)))
+      #expect(!contradicts(sound, committed: .at(2 * term, term)))
+      #expect(contradicts(sound, committed: .at(2 * term, term - 1)))
+    }
+    #expect(!contradicts(sound, committed: .at(1000, count)))
+    #expect(contradicts(sound, committed: .at(1000, count - 1)))
+  }
+
+  @Test("a core ignores a leader's history, as those of earlier releases do")
+  func historyIsIgnored() throws {
+    var cluster = committed()
+    let terms = try #require(TermHistory(runs: [.init(term: Term(3), start: LogIndex(4))]))
+    let transcript = cluster.transcript { cluster in
+      for message in LeaderHistory.messages(for: terms, origin: { _ in nil }) {
+        cluster.say(message, from: "a", to: "b")
+      }
+    }
+    #expect(transcript == [] && !cluster["b"].hasDiverged)
+  }
+
+  @Test("only a leader whose term is not over contradicts a voter, which then stands for no election")
+  func contradictedVoter() throws {
+    var core = TestCluster(voters: ["a", "b", "c"])["b"]
+    _ = core.step(.contradicted(in: Term(0)), at: core.now)
+    try #require(core.canCampaign && !core.hasDiverged)
+    _ = core.step(.contradicted(in: Term(3)), at: core.now)
+    core.becomeFollower(term: Term(4), leader: nil)
+    #expect(core.hasDiverged && !core.canCampaign)
+  }
+
   @Test("a sole voter whose log was cut reports its learner, which keeps its records")
   func reported() throws {
     var cluster = TestCluster(voters: ["a"], learners: ["b"])

@@ -384,6 +384,16 @@ groups:
           summary: "{{ $labels.namespace }}/{{ $labels.pod }} has voted without a member after a loss of power."
           description: "That member may have the only copy of the last records. Copy its volume before it starts again."
           runbook_url: "docs/operations.md#proglogunverifiedvote"
+      - alert: ProgLogMemberDiverged
+        expr: |
+          proglog_raft_diverged == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.pod }} has records that its leader lacks."
+          description: "The leader's log was cut or put back. This member may have the last copy: copy its volume, and then replace it."
+          runbook_url: "docs/operations.md#proglogmemberdiverged"
       - alert: ProgLogDataDamaged
         expr: |
           proglog_damaged_segments > 0

@@ -99,6 +99,7 @@ enum MetricDescriptions {
     .init("proglog_raft_follower_active", "1 for a member that answered within an election timeout."),
     .init("proglog_raft_follower_refusing", "1 for a member that answers but accepts no entries."),
     .init("proglog_raft_stale", "1 while this node serves no reads, because it is out of date or was removed."),
+    .init("proglog_raft_diverged", "1 while this node follows no leader, because their logs have different histories."),
     .init("proglog_raft_missing_entries", "Entries that the leader has and this node does not receive."),
     .init("proglog_kafka_requests_total", "Requests of Kafka's clients, by API."),
     .init("proglog_kafka_request_duration_seconds", "Time until a request of a Kafka client is answered, by API."),

@@ -1,4 +1,4 @@
-import LogFormat
+package import LogFormat
 
 /// A follower's knowledge of its leader.
 struct FollowerState: Hashable, Sendable {
@@ -31,6 +31,7 @@ extension RaftCore {
   private mutating func hear(_ sender: Peer) {
     precondition(role != .leader, "\(sender) leads in term \(term), and so does \(peer): election safety is broken")
     if leader != sender || role != .follower { becomeFollower(term: term, leader: sender) }
+    if let contradictedTerm, contradictedTerm < term { self.contradictedTerm = nil }
     following.heardLeader = now.instant
     following.blocksElection = false
     resetElectionTimer()
@@ -47,8 +48,25 @@ extension RaftCore {
     if !accept(request) { reject(request.previous, to: sender) }
   }
 
-  /// Whether this term's leader has another entry in the place of one that is committed here.
-  package var hasDiverged: Bool { contradictedTerm == term }
+  /// Whether the last leader that was heard has another history than this log.
+  package var hasDiverged: Bool { contradictedTerm != nil }
+
+  /// nil if the log has forgotten its term.
+  package var lastCommitted: EntryID? {
+    log.term(at: committedHere).map { EntryID(index: committedHere, term: $0) }
+  }
+
+  mutating func contradicted(in leadersTerm: Term) {
+    if leadersTerm > term { becomeFollower(term: leadersTerm, leader: nil) }
+    // A leader whose term is over may lack what was committed since.
+    guard leadersTerm == term, role != .leader else { return }
+    contradictedTerm = term
+    // A leader that uses its term again would take the answers to its former self for its own.
+    following.owesAcknowledgement = false
+    following.source = nil
+    feeds = []
+    refuseForwardedReads()
+  }
 
   /// The last of the request's entries that is committed here vouches for those before it (paper §5.3).
   mutating func sharesHistory(with request: AppendRequest) -> Bool {
@@ -66,7 +84,7 @@ extension RaftCore {
     // Terms only grow, so no entry that was removed from the front had a later one than the last of them.
     let isTooLate = entry.index < log.start.nextIndex && entry.term > log.start.lastTerm
     guard isTooLate || log.term(at: entry.index).map({ $0 != entry.term }) == true else { return true }
-    contradictedTerm = term
+    contradicted(in: term)
     return false
   }
 

@@ -185,6 +185,7 @@ extension RaftCore {
   ) {
     term = Term(term.rawValue + 1)
     vote = peer
+    contradictedTerm = nil
     role = .leader
     leader = peer
     leadership = Leadership(firstIndex: log.end.nextIndex, at: now.instant, settings: settings)

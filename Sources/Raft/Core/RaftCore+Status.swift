@@ -35,7 +35,7 @@ package struct Status: Hashable, Sendable {
   package var hasSpace: Bool
   /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
   package var lostThrough: LogIndex?
-  /// The leader has another entry in the place of one that is committed here, so this node takes nothing from it.
+  /// The leader's log has another history, so this node takes nothing from it.
   package var hasDiverged = false
   /// The node has lost power, and no leader has confirmed since that its log has all that it acknowledged.
   package var isTailUnverified = false
@@ -50,6 +50,8 @@ package struct Status: Hashable, Sendable {
 extension RaftCore {
   /// Up to here the log is on this disk.
   package var flushedIndex: LogIndex { durability.flushed.index }
+
+  package var leads: Bool { role == .leader }
 
   /// Whether this node leads, and is not handing leadership over.
   package var takesProposals: Bool { role == .leader && transfer == nil }

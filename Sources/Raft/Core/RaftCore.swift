@@ -51,7 +51,7 @@ package struct RaftCore: Sendable {
   var refusedReset: Snapshot?
   /// How far the log had come before the disk lost its end; nil: nothing is known to be missing.
   var lostThrough: EntryID?
-  /// The last term whose leader had another entry in the place of one that is committed here.
+  /// The term of the last leader that was heard, if its log has another history than this one.
   var contradictedTerm: Term?
   /// nil: the log is known to have every committed entry that this node has acknowledged, apart from `lostThrough`.
   var unverifiedTail: UnverifiedTail?
@@ -144,6 +144,7 @@ package struct RaftCore: Sendable {
     case .received(let message, let sender): receive(message, from: sender)
     case .disconnected(let peer): connectionLost(to: peer)
     case .transmitting(let peer): postponeRetry(of: peer)
+    case .contradicted(let leadersTerm): contradicted(in: leadersTerm)
     case .propose(let batches, let request):
       // Stamping would copy the batches while the event holds them too.
       event = .timer

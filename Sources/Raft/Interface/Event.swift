@@ -23,6 +23,8 @@ package enum Event: Sendable {
   case disconnected(Peer)
   /// Entries for the peer are still crossing a slow link, so its silence does not mean that they are lost.
   case transmitting(Peer)
+  /// The ``LeaderHistory`` of that term's leader contradicts this log.
+  case contradicted(in: Term)
 
   /// Append these batches, not yet stamped, one after the other.
   case propose([RecordBatch], RequestID)

@@ -15,6 +15,9 @@ package protocol PeerTransport: AnyObject {
   /// Sends with the next ``flush()``.
   func send(_ message: Message, to peer: Peer)
 
+  /// Sets the messages that each connection carries once, before the next message that is sent on it.
+  func setPreface(_ messages: [Message])
+
   /// Hands to the sockets what was sent since the last one: once for each turn of the event loop.
   func flush()
 

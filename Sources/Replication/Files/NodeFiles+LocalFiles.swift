@@ -63,6 +63,10 @@ extension NodeFiles: LocalFiles {
   }
 
   package func read(_ request: LogPart.Request) -> EventLoopFuture<LogPart> {
+    // The indexes and terms of another history would pass for the asker's own.
+    if replica.state.readers.hasDiverged {
+      return replica.eventLoop.makeFailedFuture(LogError.elsewhere(why: "its log has another history"))
+    }
     let committed = replica.committedEnd
     return environment.runBlocking { [log] in try log.part(request, before: committed) }
   }

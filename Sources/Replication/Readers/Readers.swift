@@ -74,6 +74,8 @@ final class Readers {
   var lease = ReadLease()
   var confirmations = ConfirmationQueue<(EndUnconfirmed?) -> Void>(capacity: Raft.Settings().maximumPendingReads)
   var reportedFreshness = Freshness.starting
+  /// A copy of the core's answer after each step.
+  var hasDiverged = false
   /// Whether this process has seen its node among the members.
   var wasMember = false
   /// The question to the leader that will renew the lease; its value is nil if it has.

@@ -20,6 +20,7 @@ extension Replica {
       }
     case .send(let message, let receiver):
       state.peers.hasSent = true
+      tellHistory(before: message)
       state.proposals.tracer?.traceSent(message, to: receiver)
       state.peers.transport?.send(message, to: receiver)
     case .fetch(let id, let index, let bytes): fetch(id, from: index, maximumBytes: bytes)
@@ -65,12 +66,6 @@ extension Replica {
   static let skipRemedy =
     "copy their data directories before they start again, because they will truncate what the leader lacks; "
     + "'logctl log dump' prints it. Records are missing only if this node's disk has damaged or dropped its last write"
-
-  static let divergence = "the leader lacks entries that are committed here, so this node takes nothing from it"
-
-  static let divergenceRemedy =
-    "the leader's log was cut or put back. Copy this node's data directory if you want those records, and then replace "
-    + "the node: see docs/operating/disks.md"
 
   static let lossRemedy =
     "check the disk. The node gets them back from a leader and cannot lead until then; if no other member has them, "
@@ -149,7 +144,7 @@ extension Replica {
 
   // MARK: Commit
 
-  private func committed(through index: LogIndex) {
+  func committed(through index: LogIndex) {
     let state = state
     state.proposals.committed(through: index)
     if state.proposals.hasRetriesOfEarlierTerms, state.core.hasCommittedInTerm { state.proposals.committedInTerm() }

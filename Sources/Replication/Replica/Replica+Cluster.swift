@@ -192,6 +192,7 @@ extension Replica: ClusterControl {
     state.cluster.leaderlessSince = summary.leader == nil ? state.cluster.leaderlessSince ?? environment.now : nil
     if PlantedNodeFault.leaderKnowsCommittedOnly.isPlanted, state.isLeader { state.views.forgetUncommitted() }
     if wasLeader {
+      stopTellingHistory()
       state.proposals.leadershipLost()
       noteLateChange()
     }
@@ -228,8 +229,8 @@ extension Replica: ClusterControl {
 
   private var standing: ClusterHealth.Standing {
     guard state.cluster.members?[peer] != nil else { return clusterID == nil ? .inNoCluster : .notMember }
+    if state.readers.hasDiverged { return .diverged("\(Self.divergence): \(Self.divergenceRemedy)") }
     guard state.cluster.role.leader != nil else { return .noLeader }
-    if state.core.hasDiverged { return .diverged("\(Self.divergence): \(Self.divergenceRemedy)") }
     if state.disk.isStalled, !state.isLeader { return .diskStalled }
     // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
     if let lack = state.files.damage ?? lostSegments ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }

@@ -196,6 +196,7 @@ extension Replica {
 extension NodeStatus {
   /// The other members, in the order in which to ask them for data. The leader has enough to do, unless nobody else is known to be there.
   var sources: [(peer: Peer, address: String)] {
+    if raft.hasDiverged { return [] }
     func rank(_ member: Member) -> Int { member == leader ? 1 : reached[member.peer] == nil ? 2 : 0 }
     return (configuration?.members ?? []).filter { $0.peer.id != peer.id }.sorted { rank($0) < rank($1) }
       .map { ($0.peer, reached[$0.peer] ?? $0.address) }

@@ -10,6 +10,7 @@ extension Replica {
   package var freshness: Freshness {
     if PlantedNodeFault.endlessLease.isPlanted { return .fresh }
     if isRemoved { return .removed }
+    if state.readers.hasDiverged { return .stale }
     guard let limit = configuration.maximumStaleness else { return .fresh }
     let leased = state.readers.lease.freshness(at: environment.now, maximumStaleness: limit)
     // Nothing is committed without the only voter, even if its disk is too full for it to lead.
@@ -76,6 +77,7 @@ extension Replica {
     case .starting, .fresh: nil
     case .removed:
       ("it was removed from the cluster", "stop it and erase its disk, or add it with 'logctl cluster add'")
+    case .stale where state.readers.hasDiverged: (Self.divergence, Self.divergenceRemedy)
     case .stale:
       (
         "it has not caught up with a leader within --max-staleness",
@@ -84,7 +86,7 @@ extension Replica {
     }
   }
 
-  private func reportFreshness() {
+  func reportFreshness() {
     let current = freshness
     let before = exchange(&state.readers.reportedFreshness, with: current)
     guard current != before else { return }

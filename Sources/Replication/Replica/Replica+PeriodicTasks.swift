@@ -27,7 +27,7 @@ extension Replica {
     reviewReaders()
     reviewFollowerMode()
     reportRefusingMembers()
-    reportDivergence()
+    noteCommitted()
     reviewMemory()
     reportProducerRefusal()
     recordProgress()
@@ -61,13 +61,6 @@ extension Replica {
         ])
     }
     state.reports.refusing = refusing
-  }
-
-  private func reportDivergence() {
-    let hasDiverged = state.core.hasDiverged
-    guard !exchange(&state.reports.hasDiverged, with: hasDiverged), hasDiverged else { return }
-    logger.error("\(Self.divergence)", metadata: ["what_to_do": "\(Self.divergenceRemedy)"])
-    reportHealth()
   }
 
   /// A leader has no other node to ask when its address has changed. If the change is refused, the next check asks again.

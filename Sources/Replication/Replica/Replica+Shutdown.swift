@@ -58,6 +58,7 @@ extension Replica {
 
   private func endCore() {
     let state = state
+    noteCommitted()
     state.proposals.failPending(.shuttingDown)
     let reads = state.readers.takeReads()
     let changes = state.cluster.changes.sorted { $0.key.number < $1.key.number }.map(\.value)

@@ -83,10 +83,13 @@ extension Replica {
     noteCommitted()
   }
 
-  /// Saves the commit index: after a restart with a full disk, there may be no leader to say what can be deleted.
+  /// Saves the commit index where a restart needs it. With a full disk, there may be no leader to say what can be deleted. A
+  /// learner has no say in elections, and must tell a leader that has lost entries from one that replaces uncommitted ones. So must
+  /// a voter that has met such a leader. Other voters are spared the sync.
   func noteCommitted() {
     let committed = state.views.end.lastIndex
-    guard state.disk.refusal != nil, committed > state.disk.notedCommit else { return }
+    let isLearner = state.cluster.members?[peer]?.role == .learner
+    guard state.disk.refusal != nil || isLearner || state.readers.hasDiverged, committed > state.disk.notedCommit else { return }
     state.disk.notedCommit = committed
     storage.submit { (writer) throws(LogWriterError) in try writer.submitCommitNote(committed) }
   }

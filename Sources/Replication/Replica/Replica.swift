@@ -138,6 +138,8 @@ package final class Replica: Sendable {
       replica.eventLoop.execute { replica.handle(event) }
     }
     replica.storage.open(writer)
+    // The core reports only what is committed beyond the note, and an idle cluster commits nothing more.
+    if log.committedWhenFull != nil { replica.committed(through: core.commitIndex) }
     replica.recordExtent()
     replica.scheduleTimer()
     return replica
@@ -155,6 +157,7 @@ package final class Replica: Sendable {
       let actions = state.core.step(consume event, at: Moment(environment))
       for action in actions { carryOut(action) }
       advanceViews()
+      reviewDivergence()
     }
     state.steps.isStepping = false
     scheduleTimer()
@@ -210,6 +213,7 @@ extension Replica: PeerEvents {
       return logger.error(
         "ignored a snapshot that this version cannot read", metadata: ["from": "\(sender)"])
     }
+    if let history = LeaderHistory(message) { return compare(with: history) }
     state.proposals.tracer?.traceReceived(message, from: sender)
     step(.received(message, from: sender))
   }

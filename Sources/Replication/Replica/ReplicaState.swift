@@ -128,6 +128,8 @@ extension ReplicaState {
     var transport: (any PeerTransport)?
     var address = ""
     var settings = SharedSettings(values: [:])
+    /// The term for which the transport has this leader's history.
+    var toldTerm: Term?
     /// Something was sent and not flushed.
     var hasSent = false
     var flushIsScheduled = false
@@ -140,8 +142,6 @@ extension ReplicaState {
     var progress = ProgressMetrics()
     /// Members that answer this leader and take no entries.
     var refusing: Set<NodeID> = []
-    /// Whether the log has said that this node's entries contradict the leader's.
-    var hasDiverged = false
     var refusals = RefusalState()
     var tables = TableGauges()
   }

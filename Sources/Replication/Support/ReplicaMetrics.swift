@@ -29,6 +29,7 @@ package struct ReplicaMetrics: Sendable {
   let unverifiedVotes = Counter(label: "proglog_raft_unverified_votes_total")
   let truncations = Counter(label: "proglog_raft_truncations_total")
   let snapshotsInstalled = Counter(label: "proglog_raft_snapshots_installed_total")
+  let diverged = Gauge(label: "proglog_raft_diverged")
   let term = Gauge(label: "proglog_raft_term")
   let isLeader = Gauge(label: "proglog_raft_is_leader")
   let hasLeader = Gauge(label: "proglog_raft_has_leader")

@@ -223,6 +223,7 @@ extension Event {
     switch self {
     case .timer: "timer"
     case .received(let message, let sender): "←\(sender) \(message)"
+    case .contradicted(let term): "contradicted in term \(term)"
     case .allowFeeds: "allow relays"
     case .recovered(let batches, let previous): "\(batches.count) recovered entries after \(previous)"
     case .transmitting(let peer): "transmitting to \(peer)"

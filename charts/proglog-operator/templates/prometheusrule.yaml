@@ -396,6 +396,16 @@ spec:
             summary: {{ `{{ $labels.namespace }}/{{ $labels.pod }} has voted without a member after a loss of power.` | quote }}
             description: {{ `That member may have the only copy of the last records. Copy its volume before it starts again.` | quote }}
             runbook_url: {{ print $runbooks "#proglogunverifiedvote" | quote }}
+        - alert: ProgLogMemberDiverged
+          expr: |
+            proglog_raft_diverged == 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: {{ `{{ $labels.namespace }}/{{ $labels.pod }} has records that its leader lacks.` | quote }}
+            description: {{ `The leader's log was cut or put back. This member may have the last copy: copy its volume, and then replace it.` | quote }}
+            runbook_url: {{ print $runbooks "#proglogmemberdiverged" | quote }}
         - alert: ProgLogDataDamaged
           expr: |
             proglog_damaged_segments > 0

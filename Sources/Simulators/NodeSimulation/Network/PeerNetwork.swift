@@ -95,9 +95,12 @@ final class PeerNetwork {
     let arrival = max(links[from][to].lastArrival, scheduler.now + scheduler.duration(microseconds: delayMicroseconds))
     links[from][to].lastArrival = arrival
     let connection = links[from][to].connection
+    // Each heartbeat repeats the preface, so that it meets the receiver's log in every state.
+    let preface = if case .heartbeat = message { sender.preface } else { [Message]() }
     receiver.process.loop.runOnLoop(at: arrival + (queueDelay?(message, from, to) ?? .zero)) { [self] in
       guard !receiver.process.isDead, links[from][to].connection == connection else { return }
       recorder.mix(message.term.rawValue)
+      for part in preface { receiver.events?.received(part, from: sender.identity.peer) }
       receiver.events?.received(message.plantingFaults, from: sender.identity.peer)
     }
   }
@@ -108,6 +111,7 @@ final class PeerNetwork {
     let process: SimulatedProcess
     weak var events: (any PeerEvents)?
     var identity: PeerIdentity
+    private(set) var preface: [Message] = []
     private var members: [Member] = []
     private var unflushed: [(message: Message, receiver: Peer)] = []
 
@@ -136,6 +140,8 @@ final class PeerNetwork {
     }
 
     func send(_ message: Message, to peer: Peer) { unflushed.append((message, peer)) }
+
+    func setPreface(_ messages: [Message]) { preface = messages }
 
     func flush() {
       for (message, receiver) in unflushed { network.transmit(message, from: self, to: receiver) }
