@@ -141,7 +141,7 @@ import Testing
     var partnersClusterID: String? { nil }
     var reached: [Peer: String] { [:] }
     func send(_ message: Raft.Message, to peer: Peer) {}
-    func setPreface(_ messages: [Message]) {}
+    func setPreface(_ messages: [Raft.Message]) {}
     func flush() {}
     func setMembers(_ members: [Member]) { self.members = members }
     func setReported(_ addresses: [Peer: String]) {}

@@ -35,6 +35,11 @@ package final class MergedFiles: Sendable {
 
   var catalog: MergedCatalog { state.withLock { $0.catalog } }
 
+  /// Whether readers get every file of the manifest, or of a later one.
+  package func serves(_ manifest: Manifest) -> Bool {
+    catalog.progress.generation >= manifest.generation && lacking.isEmpty
+  }
+
   /// Readers get these files from now on, as far as they are here or indexed.
   ///
   /// - Parameter end: the first entry that is needed beside them.

@@ -55,13 +55,22 @@ package struct LeaderHistory: Hashable, Sendable {
     else { return nil }
     var payload = batch.payload
     var runs: [Run] = []
-    while let (term, start, time) = payload.readMultipleIntegers(endianness: .little, as: (UInt64, UInt64, Int64).self) {
+    while let (term, start, time) = payload.readMultipleIntegers(endianness: .little, as: (UInt64, UInt64, Int64).self)
+    {
       let origin = time == Self.noOrigin ? nil : Timestamp(microseconds: time)
       runs.append(Run(term: Term(term), start: LogIndex(start), origin: origin))
     }
     term = request.term
     self.runs = runs
   }
+
+  /// Whether the two come from different processes that have led in the same term.
+  package func reusesTerm(of other: LeaderHistory) -> Bool {
+    term == other.term && isLastPart && other.isLastPart && runs.last != other.runs.last
+  }
+
+  /// Whether it ends with the leader's own term.
+  package var isLastPart: Bool { runs.last?.term == term }
 
   /// Whether a log cannot have come from the leader's by Raft's rules.
   ///
@@ -74,7 +83,7 @@ package struct LeaderHistory: Hashable, Sendable {
     }
     guard let committed, let run = runs.last(where: { $0.start <= committed.index }) else { return false }
     // The leader's own term has no end yet. The next part says where another last run ends.
-    let holdsEntry = run != runs.last || run.term == term
+    let holdsEntry = run != runs.last || isLastPart
     return holdsEntry && run.term != committed.term
   }
 }

@@ -76,6 +76,8 @@ final class Readers {
   var reportedFreshness = Freshness.starting
   /// A copy of the core's answer after each step.
   var hasDiverged = false
+  /// Whether this node has been ready with all merged files since it started, or since a snapshot replaced its log.
+  var hasHadFiles = false
   /// Whether this process has seen its node among the members.
   var wasMember = false
   /// The question to the leader that will renew the lease; its value is nil if it has.

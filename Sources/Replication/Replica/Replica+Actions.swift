@@ -104,6 +104,7 @@ extension Replica {
       to: LogTail(term: snapshot.start.lastTerm, newest: nil, latest: derived.maximumAppendTime),
       before: snapshot.start.nextIndex)
     state.readers.logReplaced()
+    state.readers.hasHadFiles = false
     recordExtent()
     metrics.snapshotsInstalled.increment()
     logger.notice(
@@ -123,7 +124,10 @@ extension Replica {
     environment.runBlocking { [log] in
       try log.read(from: index, maximumBytes: maximumBytes)
     }.assumeIsolated().whenComplete { result in
-      if case .failure(let error) = result {
+      if case let start = self.log.start, index < start.nextIndex {
+        // The storage thread reports a removal only after its last segment. The follower needs the snapshot.
+        self.step(.startMoved(start))
+      } else if case .failure(let error) = result {
         self.logger.warning("cannot read entries for a follower", metadata: ["index": "\(index)", "error": "\(error)"])
       }
       self.step(.fetched(id, (try? result.get()) ?? []))

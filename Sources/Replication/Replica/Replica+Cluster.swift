@@ -225,7 +225,19 @@ extension Replica: ClusterControl {
     storage.submit { (writer) throws(LogWriterError) in try writer.submitClusterID(id) }
   }
 
-  func reportHealth() { health.report(standing) }
+  func reportHealth() {
+    let current = standing
+    if current == .ready { state.readers.hasHadFiles = true }
+    health.report(current)
+  }
+
+  /// The entries that name merged files arrive before ``MergeWorker`` has looked for those files.
+  private var awaitsFirstFiles: Bool {
+    guard !state.readers.hasHadFiles, !state.isLeader, case let manifest = state.views.committed.manifest,
+      !manifest.files.isEmpty
+    else { return false }
+    return !log.merged.serves(manifest)
+  }
 
   private var standing: ClusterHealth.Standing {
     guard state.cluster.members?[peer] != nil else { return clusterID == nil ? .inNoCluster : .notMember }
@@ -236,6 +248,7 @@ extension Replica: ClusterControl {
     if let lack = state.files.damage ?? lostSegments ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
     if let missing = state.readers.missing { return .behind(missing: missing, why: state.disk.cause) }
     if state.files.completeness == .awaitsEntries, !state.isLeader { return .unconfirmed }
+    if awaitsFirstFiles { return .lacksFiles("it has yet to fetch the merged files") }
     // Writers need the leader, whatever it can read.
     return state.readers.reportedFreshness == .fresh || state.isLeader ? .ready : .unconfirmed
   }

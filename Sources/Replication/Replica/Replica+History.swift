@@ -16,11 +16,14 @@ extension Replica {
 
   /// Has a leader's history precede `message` on its connection.
   func tellHistory(before message: Message) {
-    guard message.term != state.peers.toldTerm, state.ask({ $0.leads }) else { return }
+    // A sole voter leads before it has a transport.
+    guard message.term != state.peers.toldTerm, state.ask({ $0.leads }), let transport = state.peers.transport else {
+      return
+    }
     // The state is not known while the log is being cut. The next message then tries again.
     guard let derived = state.views.proposed.state, derived.terms.runs.last?.term == message.term else { return }
     state.peers.toldTerm = message.term
-    state.peers.transport?.setPreface(LeaderHistory.messages(for: derived.terms) { derived.termOrigins[$0] })
+    transport.setPreface(LeaderHistory.messages(for: derived.terms) { derived.termOrigins[$0] })
   }
 
   func stopTellingHistory() {
@@ -28,6 +31,11 @@ extension Replica {
   }
 
   func compare(with history: LeaderHistory) {
+    // The right directory may be back, in the very term that this node refuses. A later term makes its leader begin another.
+    if state.readers.hasDiverged, let earlier = state.peers.heardHistory, history.reusesTerm(of: earlier) {
+      step(.contradicted(in: history.term.advanced(by: 1)))
+    }
+    if history.isLastPart { state.peers.heardHistory = history }
     let origins = (state.views.proposed.state ?? log.derivedState).termOrigins
     guard history.contradicts(committed: state.ask({ $0.lastCommitted }), origin: { origins[$0] }) else { return }
     step(.contradicted(in: history.term))

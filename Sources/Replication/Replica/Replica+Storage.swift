@@ -89,7 +89,9 @@ extension Replica {
   func noteCommitted() {
     let committed = state.views.end.lastIndex
     let isLearner = state.cluster.members?[peer]?.role == .learner
-    guard state.disk.refusal != nil || isLearner || state.readers.hasDiverged, committed > state.disk.notedCommit else { return }
+    guard state.disk.refusal != nil || isLearner || state.readers.hasDiverged, committed > state.disk.notedCommit else {
+      return
+    }
     state.disk.notedCommit = committed
     storage.submit { (writer) throws(LogWriterError) in try writer.submitCommitNote(committed) }
   }

@@ -130,6 +130,8 @@ extension ReplicaState {
     var settings = SharedSettings(values: [:])
     /// The term for which the transport has this leader's history.
     var toldTerm: Term?
+    /// The last part of the last history that a leader has told.
+    var heardHistory: LeaderHistory?
     /// Something was sent and not flushed.
     var hasSent = false
     var flushIsScheduled = false

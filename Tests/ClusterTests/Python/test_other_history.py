@@ -1,12 +1,13 @@
-"""Voters that are put back from copies of their directories, and the members that remember more than they do."""
+"""Members whose logs differ from the leader's: those of a voter that was put back from a copy, and empty ones."""
 
+import os
 import shutil
 import unittest
 
 from cluster import eventually
-
+from kafka_support import logctl
 from programs import IS_LONG
-from test_mishaps import Case
+from test_mishaps import SMALL_SEGMENTS, Case
 
 COMPLAINT = "the leader lacks entries that are committed here"
 QUICK = ("--election-timeout=500ms", "--heartbeat-interval=50ms")
@@ -110,3 +111,15 @@ class PutBack(Case):
         self.produce(voters, *(f"other-{number}" for number in range(5)))
         self.assert_diverged(reader, voters[0])
         self.assert_kept(reader)
+
+
+class EmptyMember(Case):
+    def test_it_is_ready_only_with_the_merged_files(self):
+        self.add("a", *SMALL_SEGMENTS)
+        logctl("topics", "create", "prices", "--cleanup=compact")
+        records = self.folder / "records"
+        records.write_text("".join(f"{key}:{os.urandom(500).hex()}\n" for key in range(150)))
+        logctl("produce", "--topic=prices", "--quiet", "-K", ":", "--max-batch-bytes=8000", f"--file={records}")
+        eventually("a merge has removed a segment", lambda: not (self.folder / "a" / f"{1:020}.store").exists())
+        self.add("r", "--reader", *SMALL_SEGMENTS)
+        self.assertTrue(list((self.folder / "r").glob("*.merged")))
