@@ -1,3 +1,4 @@
+import Glibc
 import NIOCore
 import Synchronization
 
@@ -10,6 +11,8 @@ final class CountingFileSystem: FileSystem {
   fileprivate let count = Atomic(0)
   /// Creating a file whose name contains this fails as on a full disk.
   let refusedName = Mutex<String?>(nil)
+  /// Opening a file whose name contains this fails with EIO.
+  let unreadableName = Mutex<String?>(nil)
 
   var readBytes: Int { count.load(ordering: .relaxed) }
 
@@ -25,6 +28,9 @@ final class CountingFileSystem: FileSystem {
   func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File {
     if mode == .created, let refused = refusedName.withLock({ $0 }), path.contains(refused) {
       throw .noSpace(file: path)
+    }
+    if unreadableName.withLock({ $0.map { path.contains($0) } }) == true {
+      throw .io(operation: "open", file: path, errno: EIO)
     }
     return CountedFile(try base.open(path, mode), in: self)
   }

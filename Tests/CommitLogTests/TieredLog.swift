@@ -26,8 +26,10 @@ final class TieredLog {
 
   /// Topic and partition `n` have the settings at `n - 1`.
   init(
-    _ topics: [TopicSettings], version: ClusterVersion = .version3, fileSystem: any FileSystem = DiskFileSystem()
+    _ topics: [TopicSettings], version: ClusterVersion = .version3, fileSystem: any FileSystem = DiskFileSystem(),
+    hasStateFiles: Bool = false
   ) throws {
+    if hasStateFiles { configuration.maximumInlineTableBytes = 0 }
     self.fileSystem = fileSystem
     directory = try TemporaryDirectory()
     configuration.remoteCache.chunkBytes = Self.chunkBytes
@@ -111,6 +113,7 @@ final class TieredLog {
       if !storable.isEmpty { try append([.mergeChange(.stored(Self.folder, storable), timestamp: now)]) }
       guard case .removeEntries(let end) = try keeper.keep(log.derivedState) else { throw LogError.notFetchedYet }
       for file in log.merged.evictableFiles { try log.merged.evict(file) }
+      try log.saveState(forStartBefore: end)
       if end.rawValue > 0 { try log.removeSegments(before: Offset(.max), committed: LogIndex(end.rawValue - 1)) }
     }
   }

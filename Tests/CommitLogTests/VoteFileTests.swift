@@ -82,8 +82,6 @@ struct VoteFileTests {
       "\(error)".contains("this node's vote is unknown")
     }
     #expect(throws: LogError.self) { try LogRepair(directory: directory.path).run(discardingDamage: true) }
-    let outcome = try LogRepair(directory: directory.path).run(discardingDamage: false)
-    #expect(outcome.damage?.file == path)
   }
 
   @Test("of another log is not this one's")

@@ -17,17 +17,23 @@ package struct LogInspector: Sendable {
   let noteDamage: [LogFinding]
   /// Nobody can tell any more for whom this node voted.
   let voteDamage: LogFinding?
+  /// If this is set, ``metadata`` has only the incarnation, from a store.
+  let metadataDamage: LogFinding?
   /// Read before the segments, which a running server makes longer meanwhile.
-  private let lastFlushed: EntryID?
+  let lastFlushed: EntryID?
 
-  /// - Throws: when the directory or its metadata cannot be read: then nothing else can be judged.
+  /// - Throws: when the directory has no log, or the system refuses to read it.
   package init(directory path: String, fileSystem: any FileSystem = DiskFileSystem()) throws(LogError) {
-    directory = Directory(existing: path, in: fileSystem)
-    guard let metadata = try LogState.readMetadata(directory) else {
-      throw .notALog(directory: path)
-    }
+    try self.init(Directory(existing: path, in: FoundLog.draft(over: fileSystem, checksWriteAccess: false)))
+  }
+
+  /// Finishes the installation of a repaired store in the directory, because half of that looks like damage.
+  init(_ directory: Directory) throws(LogError) {
+    self.directory = directory
+    let (metadata, metadataDamage) = try Self.identify(directory)
     self.metadata = metadata
-    let directory = directory
+    self.metadataDamage = metadataDamage
+    _ = try RepairedStore.finishInstalling(in: directory)
     let cut = try Self.finding { () throws(LogError) in
       try CutIntent.read(in: directory, incarnation: metadata.incarnation)
     }
@@ -46,6 +52,25 @@ package struct LogInspector: Sendable {
     bases = try LogState.storeBases(directory).filter { base in !isReplaced && last.map { base <= $0 } ?? true }
   }
 
+  /// Every store and every copy of a head has the incarnation too.
+  private static func identify(_ directory: Directory) throws(LogError) -> (LogMetadata, LogFinding?) {
+    let stored = try finding { () throws(LogError) in try LogState.readMetadata(directory) }
+    if let metadata = stored.value ?? nil { return (metadata, nil) }
+    var incarnations: Set<LogIncarnation> = []
+    for name in try directory.names()
+    where [Store.suffix, HeadCopy.suffix].contains(where: { Store.baseIndex(ofName: name, suffix: $0) != nil }) {
+      let bytes = try directory.open(name, .reading).read(at: 0, count: StoreHeader.bytes)
+      if case .success(let header) = StoreHeader.decode(bytes) { incarnations.insert(header.incarnation) }
+    }
+    guard let incarnation = incarnations.first, incarnations.count == 1 else {
+      guard let damage = stored.damage else { throw .notALog(directory: directory.path) }
+      throw .damaged(file: damage.file, position: damage.position, what: damage.what)
+    }
+    let missing = LogFinding(
+      kind: .damage, file: directory.path(of: LogMetadata.name), position: FilePosition(0), what: "it is missing")
+    return (LogMetadata(incarnation: incarnation, clusterID: nil), stored.damage ?? missing)
+  }
+
   /// Returns a file's contents, or the damage that reading it found.
   private static func finding<Value>(
     _ read: () throws(LogError) -> Value
@@ -58,9 +83,9 @@ package struct LogInspector: Sendable {
     }
   }
 
-  /// The findings about files other than segments.
-  private var findings: [LogFinding] {
-    var findings = noteDamage + [voteDamage].compactMap(\.self)
+  /// The findings about the notes of unfinished changes.
+  private var noteFindings: [LogFinding] {
+    var findings = noteDamage
     if let pendingReset {
       findings.append(
         LogFinding(
@@ -77,18 +102,36 @@ package struct LogInspector: Sendable {
     return min(size, pendingCut.position)
   }
 
-  /// Reads every byte of the log and checks it, one segment after the other.
+  /// Reads every byte of the log and checks it. Without a finding of damage, a start opens it.
+  ///
+  /// - Throws: an error of the system, which says nothing about the files.
   package func verify(_ report: (SegmentReport) throws -> Void) throws {
-    for finding in findings {
-      var note = SegmentReport(file: finding.file)
-      note.findings = [finding]
-      try report(note)
+    let identity = [metadataDamage, voteDamage].compactMap(\.self)
+    for finding in identity { try report(SegmentReport(finding)) }
+    var isDamaged = !identity.isEmpty
+    try verifySegments { segment in
+      isDamaged = isDamaged || segment.isDamaged
+      try report(segment)
     }
+    if !isDamaged, let refusal = try refusalOfStart() { try report(SegmentReport(refusal)) }
+  }
+
+  /// Asks the code of a start. Other members do not count, since damage that they can mend is damage too.
+  func refusalOfStart() throws(LogError) -> LogFinding? {
+    let draft = FoundLog.draft(over: directory.fileSystem, checksWriteAccess: false)
+    return try Self.finding { () throws(LogError) in
+      try FoundLog(in: Directory(existing: directory.path, in: draft), Log.Configuration()) { _ in false }
+    }.damage
+  }
+
+  /// Checks the notes of unfinished changes, and then one segment after the other.
+  func verifySegments(_ report: (SegmentReport) throws -> Void) throws {
+    for finding in noteFindings { try report(SegmentReport(finding)) }
     var previous: SegmentReport?
     for base in bases {
-      var segment = verify(base, after: previous)
+      var segment = try verify(base, after: previous)
       if base == bases.last { checkEnd(of: &segment) }
-      checkHeadCopy(base, &segment)
+      try checkHeadCopy(base, &segment)
       try report(segment)
       // A segment after a damaged one is checked on its own.
       previous = segment.isDamaged ? nil : segment
@@ -104,8 +147,8 @@ package struct LogInspector: Sendable {
         + "\(end.nextIndex): its last segment was shortened or removed")
   }
 
-  private func checkHeadCopy(_ base: LogIndex, _ report: inout SegmentReport) {
-    guard HeadCopy.isDamaged(base, in: directory, incarnation: metadata.incarnation) else { return }
+  private func checkHeadCopy(_ base: LogIndex, _ report: inout SegmentReport) throws(LogError) {
+    guard try HeadCopy.isDamaged(base, in: directory, incarnation: metadata.incarnation) else { return }
     // It is made anew from the store, if that can be read.
     report.add(
       report.derived == nil ? .damage : .repairable, directory.path(of: Store.name(base, suffix: HeadCopy.suffix)),
@@ -113,10 +156,10 @@ package struct LogInspector: Sendable {
   }
 
   /// Reads every byte of a merged file; nil: it is sound.
-  package func verify(_ file: MergedFile) -> LogFinding? {
+  package func verify(_ file: MergedFile) throws(LogError) -> LogFinding? {
     var report = SegmentReport(file: directory.path(of: file.name))
     do throws(LogError) { _ = try MergedFileReader(file.name, in: directory).verify(as: file) } catch {
-      report.add(error)
+      try report.add(error)
     }
     return report.findings.first
   }
@@ -159,7 +202,7 @@ package struct LogInspector: Sendable {
 
   // MARK: One segment
 
-  private func verify(_ base: LogIndex, after previous: SegmentReport?) -> SegmentReport {
+  private func verify(_ base: LogIndex, after previous: SegmentReport?) throws(LogError) -> SegmentReport {
     var report = SegmentReport(file: directory.path(of: Store.name(base)))
     do throws(LogError) {
       let store = try Store.open(in: directory, base: base, incarnation: metadata.incarnation, .reading)
@@ -168,7 +211,7 @@ package struct LogInspector: Sendable {
       checkContinuity(of: store, after: previous, &report)
       try scan(store, from: startState(of: store, after: previous, &report), isLast: base == bases.last, &report)
     } catch {
-      report.add(error)
+      try report.add(error)
     }
     return report
   }
@@ -201,18 +244,30 @@ package struct LogInspector: Sendable {
     let computed = previous?.derived
     do throws(LogError) {
       let checkpoint = try store.checkpoint()
-      if let computed, checkpoint != computed {
+      if let computed, checkpoint != computed, try !differInRebuiltTables(checkpoint, computed) {
         report.add(.damage, store.file.path, location, "the checkpoint does not match the batches before it")
+      }
+      if computed != nil, store.header.omitsLargeTables, store.stateFile.exists, try store.stateFile.read() == nil {
+        report.add(
+          .repairable, directory.path(of: store.stateFile.name), FilePosition(0),
+          "the state is damaged, but follows from the segments before it")
       }
       return checkpoint
     } catch {
-      guard let computed, CRC32C.checksum(of: store.header.checkpoint(of: computed)) == store.header.checkpointChecksum
+      guard !error.isOfSystem, let computed,
+        CRC32C.checksum(of: store.header.checkpoint(of: computed)) == store.header.checkpointChecksum
       else {
         throw error
       }
       report.add(.repairable, store.file.path, location, "the checkpoint is damaged, but can be rebuilt")
       return computed
     }
+  }
+
+  /// A repair may have rebuilt the state file of the first segment, and then its large tables are not the original ones.
+  private func differInRebuiltTables(_ saved: DerivedState, _ computed: DerivedState) throws(LogError) -> Bool {
+    try Store.open(in: directory, base: bases[0], incarnation: metadata.incarnation, .reading).header.omitsLargeTables
+      && saved.encodedWithRows(omitsLargeTables: true).bytes == computed.encodedWithRows(omitsLargeTables: true).bytes
   }
 
   private func scan(
@@ -240,7 +295,7 @@ package struct LogInspector: Sendable {
   }
 
   private func judge(_ cut: CutIntent, in store: Store, _ report: inout SegmentReport) throws(LogError) {
-    if let damage = try cut.damage(of: store) { return report.add(damage) }
+    if let damage = try cut.damage(of: store) { return try report.add(damage) }
     let location = directory.path(of: CutIntent.name)
     report.add(
       .note, location, FilePosition(0),
@@ -282,7 +337,14 @@ package struct LogInspector: Sendable {
 }
 
 extension SegmentReport {
-  fileprivate mutating func add(_ error: LogError) {
+  fileprivate init(_ finding: LogFinding) {
+    self.init(file: finding.file)
+    findings = [finding]
+  }
+
+  /// An error of the system is thrown instead.
+  fileprivate mutating func add(_ error: LogError) throws(LogError) {
+    guard !error.isOfSystem else { throw error }
     switch error {
     case .damaged(let file, let position, let what): add(.damage, file, position, what)
     default: add(.damage, file, FilePosition(0), error.description)

@@ -8,31 +8,47 @@ package import ReplicatedState
 /// Without loss: indexes and checkpoints, which follow from the batches, are made anew, and a cut that was under way is
 /// finished. With it, when asked: the log is cut at the first damage, and what is cut off is kept aside. A replica of a cluster
 /// is better replaced than cut: its peers have the records.
+///
+/// Each run is rehearsed on a ``DraftFileSystem``, so that one that refuses, or leaves a segment damaged, changes nothing.
 package struct LogRepair {
   /// Returns an unused term if the node is its cluster's only member. No other node may append entries by itself.
   package typealias TermOfSoleMember = (_ vote: ByteBuffer, _ log: CommittedState, _ own: LogIncarnation) -> Term?
   /// Returns the names of the members that the node would go on without, because the cut makes it forget them.
   package typealias ForgottenMembers = (MemberEvidence) -> [String]
 
-  private let inspector: LogInspector
+  let inspector: LogInspector
   private let lock: DirectoryLock
+  private let fileSystem: any FileSystem
+  /// The files that were given back to the directory's owner.
+  private let reclaimed: [LogFinding]
+  private let verified: VerifiedFiles
 
-  private var directory: Directory { inspector.directory }
+  var directory: Directory { inspector.directory }
 
-  /// - Throws: `locked` while a process has the log open.
-  package init(directory path: String, fileSystem: any FileSystem = DiskFileSystem()) throws(LogError) {
-    // First without the lock, which would make a file in a directory that is no log.
-    let found = try LogInspector(directory: path, fileSystem: fileSystem)
-    lock = try DirectoryLock(Directory(existing: path, in: fileSystem))
-    // Half done, it looks like damage.
-    _ = try RepairedStore.finishInstalling(in: found.directory)
-    inspector = try LogInspector(directory: path, fileSystem: fileSystem)
+  /// The rehearsal has read these merged files, so the real run need not.
+  private final class VerifiedFiles {
+    var findings: [MergedFile: LogFinding?] = [:]
   }
 
-  /// The same log once more, as it is now.
-  private init(again repair: LogRepair) throws(LogError) {
+  /// Gives the files back to the directory's owner first, since it may not be able to read them otherwise.
+  ///
+  /// - Throws: `locked` while a process has the log open.
+  package init(directory path: String, fileSystem: any FileSystem = DiskFileSystem()) throws(LogError) {
+    self.fileSystem = fileSystem
+    reclaimed = fileSystem is DiskFileSystem ? try FileOwnership(directory: path).mend() : []
+    // First without the lock, which would make a file in a directory that is no log.
+    inspector = try LogInspector(directory: path, fileSystem: fileSystem)
+    lock = try DirectoryLock(Directory(existing: path, in: fileSystem))
+    verified = VerifiedFiles()
+  }
+
+  /// The same log once more, as it is now in that file system.
+  private init(again repair: LogRepair, in view: any FileSystem) throws(LogError) {
     lock = repair.lock
-    inspector = try LogInspector(directory: repair.directory.path, fileSystem: repair.directory.fileSystem)
+    fileSystem = repair.fileSystem
+    reclaimed = repair.reclaimed
+    verified = repair.verified
+    inspector = try LogInspector(Directory(existing: repair.directory.path, in: view))
   }
 
   package struct Outcome: Sendable {
@@ -56,27 +72,50 @@ package struct LogRepair {
 
   /// - Parameter discardingDamage: whether the log is to be cut at the first damage.
   package func run(
-    discardingDamage: Bool, term: TermOfSoleMember = { _, _, _ in nil }, forgotten: ForgottenMembers = { _ in [] }
+    discardingDamage: Bool, term: TermOfSoleMember = { _, _, _ in nil }, forgotten: ForgottenMembers = { _ in [] },
+    standing: StandingOfNode = { _, _ in nil }
   ) throws -> Outcome {
-    if let damage = inspector.voteDamage {
-      guard discardingDamage else { return Outcome(damage: damage) }
-      throw LogError.damaged(
-        file: damage.file, position: damage.position,
-        what: damage.what + "; a repair cannot restore it, and a node that votes twice can split the cluster")
+    func run(in view: any FileSystem) throws -> Outcome {
+      try LogRepair(again: self, in: view).mend(
+        discardingDamage: discardingDamage, term: term, forgotten: forgotten, standing: standing)
     }
-    if let damage = inspector.noteDamage.first, discardingDamage {
-      let finding = try discardNote(damage)
-      var outcome = try LogRepair(again: self).run(discardingDamage: true, term: term, forgotten: forgotten)
+    let draft = DraftFileSystem(over: fileSystem, checksWriteAccess: true) { [path = directory.path] file in
+      let name = file.dropFirst(path.count)
+      return name.hasPrefix("/" + Self.asidePrefix) || name.contains(MergedFile.suffix)
+    }
+    var outcome = try run(in: draft)
+    if let damage = outcome.damage, outcome.cutTo == nil {
+      outcome = Outcome(damage: damage)
+    } else if let refusal = try LogRepair(again: self, in: draft).inspector.refusalOfStart() {
+      throw LogError.damaged(file: refusal.file, position: refusal.position, what: refusal.what)
+    } else if draft.hasChanges {
+      outcome = try run(in: fileSystem)
+    }
+    outcome.repaired.insert(contentsOf: reclaimed, at: 0)
+    return outcome
+  }
+
+  private func mend(
+    discardingDamage: Bool, term: TermOfSoleMember, forgotten: ForgottenMembers, standing: StandingOfNode
+  ) throws -> Outcome {
+    if discardingDamage, let finding = try discardDamagedNote() ?? restoreStoreFromHead() {
+      var outcome = try LogRepair(again: self, in: directory.fileSystem).mend(
+        discardingDamage: true, term: term, forgotten: forgotten, standing: standing)
       outcome.repaired.insert(finding, at: 0)
       return outcome
     }
     var outcome = Outcome(repaired: try restoreHeads())
+    let rebuilt = try rebuildFirstState()
     // Up to the one that is damaged: what is behind it cannot stay.
     var reports: [SegmentReport] = []
-    try inspector.verify { report in
+    var newest = inspector.pendingReset.map { CommittedState($0.state, end: $0.start) }
+    try inspector.verifySegments { report in
+      if let state = report.derived, let end = report.end { newest = CommittedState(state, end: end) }
       guard reports.last?.isDamaged != true else { return }
       reports.append(report)
     }
+    outcome.repaired += try restoreSmallFiles(
+      of: newest, rebuilt: rebuilt, discardingDamage: discardingDamage, standing: standing)
     let repairable = reports.flatMap(\.findings).filter { $0.kind == .repairable }
     outcome.repaired += repairable
     // The lowest place: two findings in one segment need not come in order.
@@ -95,7 +134,7 @@ package struct LogRepair {
     }
     guard outcome.damage == nil, let state = reports.last?.derived, let end = reports.last?.end else { return outcome }
     let log = CommittedState(state, end: end)
-    let damaged = damagedFiles(of: state.manifest)
+    let damaged = try damagedFiles(of: state.manifest)
     outcome.damagedFiles = damaged.keys.sorted().compactMap { damaged[$0] }
     if let lost = try inspector.lostOldestSegments(of: log, term: term), lost.kind == .damage {
       outcome.lostSegments = lost
@@ -126,19 +165,22 @@ package struct LogRepair {
   }
 
   /// Returns the findings by the names of the files. A missing file has one too.
-  private func damagedFiles(of manifest: Manifest) -> [String: LogFinding] {
+  private func damagedFiles(of manifest: Manifest) throws(LogError) -> [String: LogFinding] {
     var findings: [String: LogFinding] = [:]
-    for file in manifest.files where manifest.stored[file] == nil { findings[file.name] = inspector.verify(file) }
+    for file in manifest.files where manifest.stored[file] == nil {
+      let finding = if let known = verified.findings[file] { known } else { try inspector.verify(file) }
+      verified.findings[file] = .some(finding)
+      findings[file.name] = finding
+    }
     return findings
   }
 
   /// Without its note, the log is judged by what its segments hold: perhaps it is longer than its owner wanted, which a replica
   /// finds out as it did before.
-  private func discardNote(_ damage: LogFinding) throws(LogError) -> LogFinding {
-    let aside = try makeDirectoryAside()
+  private func discardDamagedNote() throws(LogError) -> LogFinding? {
+    guard let damage = inspector.noteDamage.first else { return nil }
     let name = String(damage.file.split(separator: "/").last ?? "")
-    try keep(name, in: aside)
-    try directory.fileSystem.syncDirectory(aside)
+    let aside = try copyAside(name)
     try directory.remove(name)
     try directory.sync()
     return LogFinding(
@@ -151,7 +193,12 @@ package struct LogRepair {
       let store = try openStore(base)
       _ = try Index.make(of: store, in: directory)
     } else if let base = Store.baseIndex(ofName: name, suffix: HeadCopy.suffix) {
+      _ = try copyAside(name)
       try HeadCopy.save(of: openStore(base))
+    } else if let base = Store.baseIndex(ofName: name, suffix: StateFile.suffix) {
+      _ = try copyAside(name)
+      let store = try openStore(base)
+      try store.stateFile.write(store.checkpoint())
     } else if let number = reports.firstIndex(where: { $0.file == finding.file }), number > 0,
       let state = reports[number - 1].derived
     {
@@ -199,7 +246,7 @@ package struct LogRepair {
       )
     }
     let ownTerm = try inspector.ownTerm(after: log, term)
-    let names = damagedNames ?? Array(damagedFiles(of: log.state.manifest).keys)
+    let names = if let damagedNames { damagedNames } else { Array(try damagedFiles(of: log.state.manifest).keys) }
     // Other members mend a damaged file, so it stays where it is.
     let damaged = names.filter { ownTerm != nil || !directory.has($0) }
     var salvage = try inspector.findSalvage(log, of: staying, damaged: Set(damaged))
@@ -260,7 +307,7 @@ package struct LogRepair {
     return aside
   }
 
-  private func openStore(_ base: LogIndex) throws(LogError) -> Store {
+  func openStore(_ base: LogIndex) throws(LogError) -> Store {
     try Store.open(in: directory, base: base, incarnation: inspector.metadata.incarnation)
   }
 
@@ -271,9 +318,19 @@ package struct LogRepair {
     return damage.position >= store.firstPosition ? store : nil
   }
 
+  /// Copies a file that is about to be replaced, durably, and returns the folder of the copy.
+  func copyAside(_ name: String) throws(LogError) -> String {
+    let aside = try makeDirectoryAside()
+    try keep(name, in: aside)
+    try directory.fileSystem.syncDirectory(aside)
+    return aside
+  }
+
+  private static let asidePrefix = "damaged-"
+
   private func makeDirectoryAside() throws(LogError) -> String {
     for number in 1...1000 {
-      let path = directory.path(of: "damaged-\(number)")
+      let path = directory.path(of: "\(Self.asidePrefix)\(number)")
       if case .made = try directory.fileSystem.makeDirectory(path) {
         try directory.sync()
         return path

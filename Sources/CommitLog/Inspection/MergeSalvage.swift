@@ -114,7 +114,7 @@ struct MergeSalvage {
     for name in orphans {
       let reader = try MergedFileReader(name, in: directory)
       guard let file = MergedFile(name: name, bytes: try reader.file.size()) else { continue }
-      for stored in try unlessDamaged({ () throws(LogError) in try reader.runs(of: file) }) ?? [] {
+      for stored in try LogError.unlessDamaged({ () throws(LogError) in try reader.runs(of: file) }) ?? [] {
         guard let gap = gaps[stored.run.partition] else { continue }
         let wanted = gap.intersection(try soundOffsets(of: stored, in: reader))
         gaps[stored.run.partition]?.subtract(wanted)
@@ -139,23 +139,15 @@ struct MergeSalvage {
   }
 
   private func soundOffsets(of stored: StoredRun, in reader: MergedFileReader) throws(LogError) -> RangeSet<Offset> {
-    guard let blocks = try unlessDamaged({ () throws(LogError) in try reader.blocks(of: stored) }) else {
+    guard let blocks = try LogError.unlessDamaged({ () throws(LogError) in try reader.blocks(of: stored) }) else {
       return RangeSet()
     }
     var sound = RangeSet(stored.run.offsets)
     for (start, block) in zip([stored.run.offsets.lowerBound] + blocks.map(\.nextOffset), blocks)
-    where try unlessDamaged({ () throws(LogError) in try reader.verify([block]) }) == nil {
+    where try LogError.unlessDamaged({ () throws(LogError) in try reader.verify([block]) }) == nil {
       sound.remove(contentsOf: min(start, block.nextOffset)..<block.nextOffset)
     }
     return sound
-  }
-
-  /// Any other error may pass, and is no reason to give records up.
-  private func unlessDamaged<Value>(_ read: () throws(LogError) -> Value) throws(LogError) -> Value? {
-    do throws(LogError) { return try read() } catch {
-      guard case .damaged = error else { throw error }
-      return nil
-    }
   }
 
   private func part(of whole: Run, _ offsets: Range<Offset>) -> Run {
@@ -207,7 +199,7 @@ extension CommittedState {
 
 extension MergedFile {
   /// Describes a file that no manifest lists. Its class is unknown, which does not matter for reading it.
-  fileprivate init?(name: String, bytes: UInt64) {
+  init?(name: String, bytes: UInt64) {
     let parts = name.dropLast(Self.suffix.count).split(separator: "-")
     guard parts.count == 3, let point = Self.point(inName: name), let number = UInt32(parts[1]),
       let checksum = UInt32(parts[2], radix: 16)

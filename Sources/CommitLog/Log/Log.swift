@@ -47,17 +47,20 @@ package final class Log: Sendable {
     var start: LogEnd { segments[0].base }
   }
 
-  /// Opens the log in a directory, or begins one there.
-  ///
-  /// - Parameter isReplicated: whether a cluster with that configuration has other copies of the log. Then damage that they can
-  ///   repair does not keep the log from being opened.
-  package init(
+  /// Opens the log in a directory, or begins one there: both phases at once. See ``Opening``.
+  package convenience init(
     directory path: String, configuration: Configuration = Configuration(),
-    fileSystem: any FileSystem = DiskFileSystem(), isReplicated: (DerivedState.Configuration?) -> Bool = { _ in false }
+    fileSystem: any FileSystem = DiskFileSystem(),
+    isReplicated: @escaping (DerivedState.Configuration?) -> Bool = { _ in false }
   ) throws(LogError) {
-    try configuration.validate()
-    let opened = try LogState.open(path, configuration, in: fileSystem, isReplicated)
-    self.configuration = configuration
+    try self.init(
+      Opening(directory: path, configuration: configuration, fileSystem: fileSystem, isReplicated: isReplicated))
+  }
+
+  /// Makes the changes that the opening has found necessary, and opens the log.
+  package init(_ opening: Opening) throws(LogError) {
+    let opened = try LogState.open(opening)
+    configuration = opening.configuration
     directory = opened.state.directory
     recovery = opened.report
     committedWhenFull = opened.committed
@@ -71,7 +74,7 @@ package final class Log: Sendable {
     cache = opened.state.cache
     writer = Mutex(opened.state)
     voteFile = Mutex(opened.vote)
-    merged = try MergedFiles(in: directory, cache: configuration.remoteCache)
+    merged = opening.merged
     for error in opened.report.damagedSegments { noteDamage(error) }
     // A merge that turns out not to be committed has made files that are as good as those before.
     serveMergedFiles(of: derivedState)

@@ -50,10 +50,12 @@ struct VoteFile {
     }
   }
 
-  /// Nothing is saved yet.
-  static func create(in directory: Directory, incarnation: LogIncarnation) throws(LogError) {
+  /// - Parameter content: empty if nothing is saved yet.
+  static func create(
+    in directory: Directory, incarnation: LogIncarnation, content: ByteBuffer = ByteBuffer()
+  ) throws(LogError) {
     let seed = incarnation.checksumSeed
-    let slot = Slot(sequence: 0, content: ByteBuffer()).encoded(seed: seed)
+    let slot = Slot(sequence: 0, content: content).encoded(seed: seed)
     _ = try directory.create(name, content: [slot, slot])
   }
 
@@ -61,9 +63,7 @@ struct VoteFile {
     guard directory.has(Self.name) else {
       throw .damaged(
         file: directory.path(of: Self.name), position: FilePosition(0),
-        what:
-          "it is missing, so this node's vote is unknown. Remove the node from the cluster and add it with an empty directory"
-      )
+        what: "it is missing, so this node's vote is unknown")
     }
     file = try directory.open(Self.name, mode)
     seed = incarnation.checksumSeed

@@ -12,6 +12,8 @@ package final class MergedFiles: Sendable {
     var runs: [MergedFile: RunDirectory] = [:]
     /// Their sound blocks are served until they are replaced.
     var damaged: Set<MergedFile> = []
+    /// The system has refused to read these. They may be sound, so they are not replaced.
+    var unreadable: [MergedFile: LogError] = [:]
     var indexes = RunIndexes()
     /// The indexed files that are on the disk too.
     var copies: Set<MergedFile> = []
@@ -49,6 +51,7 @@ package final class MergedFiles: Sendable {
     let catalog = catalog(of: files, stored: stored, end: end, progress: progress)
     state.withLock { state in
       state.catalog = catalog
+      state.unreadable = state.unreadable.filter { files.contains($0.key) && !catalog.isIndexed($0.key) }
       for file in state.runs.keys.filter(catalog.isIndexed) {
         state.runs[file] = nil
         state.damaged.remove(file)
@@ -79,15 +82,28 @@ package final class MergedFiles: Sendable {
 
   func localRuns(of file: MergedFile) throws(LogError) -> RunDirectory {
     if let known = state.withLock({ $0.runs[file] }) { return known }
-    let runs = RunDirectory(try MergedFileReader(file.name, in: directory).runs(of: file))
+    let runs: RunDirectory
+    do throws(LogError) { runs = RunDirectory(try MergedFileReader(file.name, in: directory).runs(of: file)) } catch {
+      if error.isOfSystem { suspect(file, error) }
+      throw error
+    }
     state.withLock { $0.runs[file] = runs }
     return runs
   }
 
-  /// Those that readers should get, and that are missing or known to be damaged.
+  /// Those that readers should get, and that are missing, unreadable or known to be damaged.
   package var lacking: [MergedFile] {
-    let (catalog, damaged) = state.withLock { ($0.catalog, $0.damaged) }
+    let (catalog, damaged) = state.withLock { ($0.catalog, $0.damaged.union($0.unreadable.keys)) }
     return damaged.isEmpty ? catalog.missing : catalog.files.filter(damaged.union(catalog.missing).contains)
+  }
+
+  /// The errors with which the system has refused to read files. Those files must not be replaced.
+  package var unreadable: [MergedFile: LogError] { state.withLock { $0.unreadable } }
+
+  /// Reads the ``unreadable`` files again, and forgets the errors that have passed.
+  func retryUnreadable() {
+    // A failure notes itself.
+    for file in unreadable.keys.inMergeOrder { try? verify(file) }
   }
 
   /// Whether a reader could get a record here that a tombstone has deleted, although the tombstone's age is counted already. That
@@ -107,7 +123,7 @@ package final class MergedFiles: Sendable {
     return catalog.unindexed + copies.filter(catalog.isIndexed).inMergeOrder
   }
 
-  /// Whatever goes wrong in `body` is a reason to fetch the file again.
+  /// Whatever goes wrong in `body` is a reason to fetch the file again, except for an error of the system.
   func reading<Result>(
     _ file: MergedFile, _ body: (MergedFileReader) throws(LogError) -> Result
   ) throws(LogError) -> Result {
@@ -132,7 +148,10 @@ package final class MergedFiles: Sendable {
 
   /// The copy of an indexed file is only a cache, so it goes.
   private func suspect(_ file: MergedFile, _ error: LogError) {
-    state.withLock { if $0.runs[file] != nil { $0.damaged.insert(file) } }
+    state.withLock { state in
+      state.unreadable[file] = error.isOfSystem && !state.catalog.isIndexed(file) ? error : nil
+      if !error.isOfSystem, state.runs[file] != nil { state.damaged.insert(file) }
+    }
     if error.damagedFile != nil { try? evict(file) }
   }
 
@@ -143,6 +162,7 @@ package final class MergedFiles: Sendable {
       if $0.indexes[file] != nil { $0.copies.insert(file) }
       if !$0.catalog.isIndexed(file) { $0.runs[file] = directory }
       $0.damaged.remove(file)
+      $0.unreadable[file] = nil
     }
   }
 

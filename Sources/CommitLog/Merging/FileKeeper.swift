@@ -63,6 +63,7 @@ package final class FileKeeper: Sendable {
     _ committed: DerivedState, leads: Bool = true, pace: @escaping (Int) throws -> Void = { _ in }
   ) throws(LogError) -> Chore {
     let manifest = committed.manifest
+    log.merged.retryUnreadable()
     try follow(committed)
     if let point = manifest.point, isToCarryOut(point, of: manifest, leads: leads) {
       let inputs = manifest.pending == nil ? [] : liveStoredInputs(of: point, in: manifest)
@@ -132,6 +133,7 @@ package final class FileKeeper: Sendable {
     let report = state.withLock { $0.report }
     guard manifest.pending != nil else {
       return report.point != point.index && log.merged.lacking.contains { $0.point == point.index }
+        && log.merged.unreadable.isEmpty
     }
     return report.point != point.index || (leads && report.outcome == .leftToLeader)
   }

@@ -16,9 +16,9 @@ extension Log {
 
   func knownDamage(of segment: Segment) -> LogError? { notedDamage.withLock { $0[segment.base.nextIndex] } }
 
-  /// Errors that do not name a damaged store are ignored.
+  /// Errors that do not name a store are ignored. One of the system is noted too, until the store can be read again.
   func noteDamage(_ error: any Error) {
-    guard let error = error as? LogError, let name = error.damagedFile?.split(separator: "/").last,
+    guard let error = error as? LogError, let name = error.unusableFile?.split(separator: "/").last,
       let base = Store.baseIndex(ofName: String(name))
     else { return }
     notedDamage.withLock { $0[base] = $0[base] ?? error }
@@ -67,7 +67,7 @@ extension Log {
         }
         return nil
       } catch {
-        guard error.damagedFile != nil else { throw error }
+        guard error.unusableFile != nil else { throw error }
         return merged.files.contains(file) ? error : nil
       }
     }
@@ -91,7 +91,7 @@ extension Log {
     do throws(LogError) {
       try verify(segment, before: before.segments.dropFirst(position + 1).first?.header, pace)
     } catch {
-      guard error.damagedFile != nil else { throw error }
+      guard error.unusableFile != nil else { throw error }
       found = error
     }
     let after = try settledView()

@@ -22,7 +22,7 @@ package struct SegmentRepair: Sendable {
   /// nil if the segment is sound after all, or has been removed.
   package init?(ofSegmentAt base: LogIndex, in log: Log) throws(LogError) {
     guard let damage = try log.verify(.segment(base)) else { return nil }
-    try log.seal(segmentAt: base)
+    if !damage.isOfSystem { try log.seal(segmentAt: base) }
     let view = try log.settledView()
     guard let position = view.segments.firstIndex(where: { $0.base.nextIndex == base }) else { return nil }
     (self.damage, self.log, segment, truncations) = (damage, log, view.segments[position], view.truncations)
@@ -37,6 +37,8 @@ package struct SegmentRepair: Sendable {
   ///
   /// - Returns: what another member has to supply; nil when the repaired segment is in place.
   package mutating func advance() throws(LogError) -> LogPart.Request? {
+    // The file may be sound, so it is not replaced.
+    guard !damage.isOfSystem else { throw damage }
     while true {
       if let store, store.end.nextIndex == end.nextIndex {
         guard store.end == end else { throw .elsewhere(why: "the entries end at \(store.end) instead of \(end)") }

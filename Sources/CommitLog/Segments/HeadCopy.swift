@@ -18,9 +18,13 @@ enum HeadCopy {
   /// Writes a sound copy over a damaged head, and returns whether it did.
   static func restore(_ base: LogIndex, in directory: Directory, incarnation: LogIncarnation) throws(LogError) -> Bool {
     let name = Store.name(base, suffix: suffix)
-    guard directory.has(name),
-      (try? Store.open(in: directory, base: base, incarnation: incarnation).verifyCheckpoint()) == nil
-    else { return false }
+    guard directory.has(name) else { return false }
+    do throws(LogError) {
+      try Store.open(in: directory, base: base, incarnation: incarnation).verifyCheckpoint()
+      return false
+    } catch {
+      guard !error.isOfSystem else { throw error }
+    }
     guard let (header, checkpoint) = try head(of: directory.open(name, .reading)),
       header.base.nextIndex == base, header.incarnation == incarnation
     else { return false }
@@ -31,19 +35,24 @@ enum HeadCopy {
   }
 
   /// Whether there is a copy that could not restore the head.
-  static func isDamaged(_ base: LogIndex, in directory: Directory, incarnation: LogIncarnation) -> Bool {
+  static func isDamaged(_ base: LogIndex, in directory: Directory, incarnation: LogIncarnation) throws(LogError) -> Bool
+  {
     let name = Store.name(base, suffix: suffix)
     guard directory.has(name) else { return false }
+    let found = try LogError.unlessDamaged { () throws(LogError) in try head(of: directory.open(name, .reading)) }
     // A running server may have removed it meanwhile.
-    guard let (header, _) = try? head(of: directory.open(name, .reading)) else { return directory.has(name) }
+    guard let (header, _) = found ?? nil else { return directory.has(name) }
     return header.base.nextIndex != base || header.incarnation != incarnation
   }
 
   /// The header and checkpoint at the start of a store or a copy; nil unless both are sound.
   static func head(of file: any File) throws(LogError) -> (header: StoreHeader, checkpoint: ByteBuffer)? {
-    guard case .success(let header) = StoreHeader.decode(try file.read(at: 0, count: StoreHeader.bytes)),
-      let checkpoint = try? file.read(
-        at: Store.checkpointPosition.rawValue, count: Int(header.checkpointBytes), checksum: header.checkpointChecksum)
+    guard case .success(let header) = StoreHeader.decode(try file.read(at: 0, count: StoreHeader.bytes)) else {
+      return nil
+    }
+    let checkpoint = try file.read(at: Store.checkpointPosition.rawValue, count: Int(header.checkpointBytes))
+    guard checkpoint.readableBytes == header.checkpointBytes,
+      CRC32C.checksum(of: checkpoint) == header.checkpointChecksum
     else { return nil }
     return (header, checkpoint)
   }

@@ -19,7 +19,7 @@ struct StateFile {
 
   init(of header: StoreHeader, in directory: Directory) { (self.header, self.directory) = (header, directory) }
 
-  private var name: String { Store.name(header.base.nextIndex, suffix: Self.suffix) }
+  var name: String { Store.name(header.base.nextIndex, suffix: Self.suffix) }
 
   var exists: Bool { directory.has(name) }
 
@@ -61,7 +61,7 @@ struct StateFile {
 }
 
 extension Store {
-  private var stateFile: StateFile { StateFile(of: header, in: directory) }
+  var stateFile: StateFile { StateFile(of: header, in: directory) }
 
   /// From the nearest segment that has its state, and the entries since.
   func recoverState() throws(LogError) -> DerivedState {
@@ -81,7 +81,8 @@ extension Store {
     throw first.missingState
   }
 
-  private func savedState() throws(LogError) -> DerivedState? {
+  /// nil if the state has to come from an earlier segment.
+  func savedState() throws(LogError) -> DerivedState? {
     guard header.omitsLargeTables else { return try partialCheckpoint() }
     return try stateFile.read().flatMap { DerivedState(decoding: $0, maximumAppendTime: header.maximumAppendTime) }
   }

@@ -20,6 +20,7 @@ package final class DiskFile: File {
   convenience init(_ path: String, _ mode: FileMode, scheduler: DiskScheduler?) throws(LogError) {
     let descriptor = retrying { open(path, mode.flags, 0o640) }
     guard descriptor >= 0 else { throw .failed("open", path, errno: errno) }
+    if mode == .created || mode == .kept { DirectoryOwner.handOver(path) }
     self.init(path: path, descriptor: descriptor, scheduler: scheduler)
   }
 
@@ -189,7 +190,7 @@ package final class DiskFile: File {
     let result = ccommitlog_fallocate(descriptor, off_t(start), off_t(end - start))
     switch result {
     case 0: return
-    case EOPNOTSUPP, ENOSYS, EPERM: if try size() < end { try truncate(to: end) }
+    case EOPNOTSUPP, ENOSYS, EPERM, EINVAL: if try size() < end { try truncate(to: end) }
     default: throw .failed("allocate", path, errno: result)
     }
   }

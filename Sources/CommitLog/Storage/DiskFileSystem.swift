@@ -19,7 +19,10 @@ package struct DiskFileSystem: FileSystem {
   }()
 
   package func makeDirectory(_ path: String) throws(LogError) -> DirectoryCreation {
-    if mkdir(path, 0o750) == 0 { return .made }
+    if mkdir(path, 0o750) == 0 {
+      DirectoryOwner.handOver(path)
+      return .made
+    }
     switch errno {
     case EEXIST: return .present
     case ENOENT: return .noParent
@@ -52,7 +55,7 @@ package struct DiskFileSystem: FileSystem {
   }
 
   package func hasFile(_ path: String) -> Bool {
-    access(path, F_OK) == 0
+    access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR)
   }
 
   package func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File {

@@ -16,7 +16,7 @@ package protocol FileSystem: Sendable {
   /// The names in a directory, sorted, without `.` and `..`.
   func names(inDirectory path: String) throws(LogError) -> [String]
   func syncDirectory(_ path: String) throws(LogError)
-  /// Whether there is a file of that name.
+  /// Whether there is a file of that name. True if the system does not say, so that opening it names the error.
   func hasFile(_ path: String) -> Bool
   func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File
   /// Replaces `target` when it is there.

@@ -39,20 +39,38 @@ package enum LogError: Error, Hashable, Sendable {
     }
   }
 
-  /// The file whose bytes are wrong or cannot be read; nil for any other error.
+  /// The file that is missing, or whose bytes are wrong; nil for any other error.
   package var damagedFile: String? {
     switch self {
     case .damaged(let file, _, _): file
     // EBADMSG and EUCLEAN are how ext4 and XFS report that their own checksums fail.
-    case .io(_, let file, let number) where [EIO, ENOENT, EBADMSG, EUCLEAN].contains(number): file
+    case .io(_, let file, let number) where [ENOENT, EBADMSG, EUCLEAN].contains(number): file
     default: nil
     }
+  }
+
+  /// Whether the system has refused a call. That says nothing about the file's bytes, and may pass.
+  package var isOfSystem: Bool {
+    if case .io = self { damagedFile == nil } else { false }
+  }
+
+  /// The file that is damaged, or that the system does not let this process use now.
+  package var unusableFile: String? {
+    if case .io(_, let file, _) = self { file } else { damagedFile }
   }
 
   /// The description without the advice for a log that cannot be opened.
   package var finding: String {
     guard case .damaged(let file, let position, let what) = self else { return description }
     return "\(file) is damaged at byte \(position): \(what)"
+  }
+
+  /// Returns nil if `read` meets damage. Any other error may pass, and is no reason to give anything up.
+  static func unlessDamaged<Value>(_ read: () throws(LogError) -> Value) throws(LogError) -> Value? {
+    do throws(LogError) { return try read() } catch {
+      guard error.damagedFile != nil else { throw error }
+      return nil
+    }
   }
 
   package static let notFetchedYet = elsewhere(why: "it does not have all merged files yet")
@@ -66,7 +84,9 @@ extension LogError: CustomStringConvertible {
     case .noSpace(let file): "no space left to write \(file): free some space or enlarge the volume"
     case .syncFailed(let file, let number):
       "sync of \(file) failed: \(Self.text(number)); recent writes may be lost, so the process must exit and check the log"
-    case .damaged: "\(finding); nothing was changed, restore this replica from another"
+    case .damaged:
+      "\(finding); nothing was changed. Replace this member, or, if it is the only voter, run 'logctl log repair' on "
+        + "its data directory"
     case .outOfRange(let requested, let start, let end):
       "offset \(requested) is outside of the log, which holds \(start) up to but not including \(end)"
     case .indexOutOfRange(let requested, let start, let end):

@@ -216,12 +216,18 @@ package struct KafkaListener: Service {
   }
 }
 
-struct KafkaListenError: Error, CustomStringConvertible {
+package struct KafkaListenError: Error, CustomStringConvertible {
   var address: HostPort
   var reason: String
   var flag: String
 
-  var description: String {
+  package init(address: HostPort, reason: String, flag: String) {
+    self.address = address
+    self.reason = reason
+    self.flag = flag
+  }
+
+  package var description: String {
     "cannot listen on \(address) for Kafka's clients: \(reason); choose another port with \(flag)"
   }
 }

@@ -105,7 +105,7 @@ struct RestoreCommand: AsyncParsableCommand {
       var restore = borrowing
       restore.borrows = !self.full && (self.onlyOn == nil || Self.isTiered)
       restore.skipsMissing = self.skipsMissing
-      try SmallFile.makeDirectories(dataDir, mode: 0o750)
+      try DiskFileSystem().makeDirectories(dataDir)
       let claim = try DiskFile(marker, .kept)
       defer { withExtendedLifetime(claim) {} }
       guard try claim.lock() else { throw ArchiveError("another restore into \(dataDir) is running") }
@@ -125,7 +125,9 @@ struct RestoreCommand: AsyncParsableCommand {
       let borrowed = log.derivedState.manifest.stored.bytes
       try Restore.beginCluster(id, in: log)
       try log.close()
-      try SmallFile.replace("\(dataDir)/\(RetentionNote.fileName)", with: RetentionNote.restored.encoded)
+      let note = "\(dataDir)/\(RetentionNote.fileName)"
+      try SmallFile.replace(note, with: RetentionNote.restored.encoded)
+      DiskFileSystem().handOver(note)
       try SmallFile.remove(marker)
       for range in outcome.missing { try Terminal.say("missing: \(range)") }
       try Terminal.say("restored \(contents); 'logd --data-dir \(dataDir)' starts cluster \(id)")

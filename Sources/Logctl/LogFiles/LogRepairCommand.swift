@@ -1,6 +1,7 @@
 import ArgumentParser
 import Basics
 import CommitLog
+import Glibc
 import Gossip
 import LogFormat
 import NIOCore
@@ -21,6 +22,10 @@ struct LogRepairCommand: ParsableCommand {
       gives up only the damaged blocks, and in the topic log all records before them. It refuses a cut after \
       which the server would lead alone, without members that have joined since the damage.
 
+      On a cluster's only voter, it also rebuilds the files meta and vote. It rebuilds a lost .state file too, with \
+      --discard-from-damage if that loses tables such as the groups' offsets. It gives files that the directory's \
+      owner cannot use back to that user. A repair that refuses changes no file's contents.
+
       Exit code: 0 if the log is good now, 1 if damage remains.
 
       Examples:
@@ -31,11 +36,11 @@ struct LogRepairCommand: ParsableCommand {
   @Argument(help: ArgumentHelp("The data directory of the server.", valueName: "directory"))
   var directory: String
 
-  @Flag(help: "Cut the log at the first damage. It loses all records from there on.")
+  @Flag(help: "Cut the log at the first damage, which loses all records from there on, or give up lost tables.")
   var discardFromDamage = false
 
   @Flag(
-    help: "Cut even if the server then forgets members. Delete their data directories: they must never start again.")
+    help: "Repair even if the server then forgets members. Delete their data directories: they must never start again.")
   var withoutMembers = false
 
   func validate() throws {
@@ -45,8 +50,7 @@ struct LogRepairCommand: ParsableCommand {
   func run() throws {
     var isGood = true
     try withLogErrors {
-      let outcome = try LogRepair(directory: directory).run(
-        discardingDamage: discardFromDamage, term: Self.term, forgotten: forgottenMembers)
+      let outcome = try repair()
       var output = Output(isLive: true)
       for finding in outcome.repaired { try output.write(line: "mended \(finding)") }
       if let damage = outcome.damage { try output.write(line: "\(damage.kind.label): \(damage)") }
@@ -84,6 +88,33 @@ struct LogRepairCommand: ParsableCommand {
       try output.flush()
     }
     if !isGood { throw ExitCode(FailureCode.other.rawValue) }
+  }
+
+  private func repair() throws -> LogRepair.Outcome {
+    do {
+      return try LogRepair(directory: directory).run(
+        discardingDamage: discardFromDamage, term: Self.term, forgotten: forgottenMembers, standing: standing)
+    } catch let error as LogError {
+      switch error {
+      // The usual advice would be to run this command.
+      case .damaged: Terminal.complain("\(error.finding). Nothing was changed")
+      case .io(_, _, EACCES), .io(_, _, EPERM): Terminal.complain("\(error); run the repair as root")
+      default: throw error
+      }
+      throw ExitCode(FailureCode.other.rawValue)
+    }
+  }
+
+  /// See ``LogRepair/StandingOfNode``.
+  private func standing(in log: CommittedState, incarnation: LogIncarnation) -> LogRepair.Standing? {
+    let members = log.state.configuration.flatMap { Raft.Configuration(decoding: $0.payload) }
+    guard members != nil || log.state.configuration == nil else { return nil }
+    func others(_ peers: [Peer]?) -> [String] { (peers ?? []).filter { $0.incarnation != incarnation }.map(\.id.name) }
+    return LogRepair.Standing(
+      otherVoters: others(members.map { Array($0.voters) }), otherMembers: others(members?.members.map(\.peer)),
+      areOthersGone: withoutMembers, clusterID: members?.clusterID,
+      // The lost vote may have had later terms than the log, and a reading member may have entries of them.
+      vote: HardState(term: log.end.lastTerm.advanced(by: RaftCore.termLeap)).encoded())
   }
 
   /// See ``LogRepair/TermOfSoleMember``. Even a reading member would have other entries at the same indexes.

@@ -14,7 +14,7 @@ struct LogVerifyCommand: AsyncParsableCommand {
     discussion: """
       Prints a line for each segment, and one for each finding with its file and position:
         note        fixed automatically when the log is next opened
-        repairable  an index, a checkpoint or its copy; 'logctl log repair' mends it
+        repairable  an index, a checkpoint, a copy, or a file's owner; 'logctl log repair' mends it
         DAMAGE      synced data is not what was written
 
       It changes nothing and takes no lock. What a running server is writing may look like an unfinished write.
@@ -47,8 +47,19 @@ struct LogVerifyCommand: AsyncParsableCommand {
   private func verify(_ directory: String) throws {
     var worst: LogFinding.Kind?
     try withLogErrors {
-      let inspector = try LogInspector(directory: directory)
       var output = Output(isLive: true)
+      // These come first, since they may keep this process from reading on.
+      for finding in try FileOwnership(directory: directory).findings() {
+        try output.write(line: "  \(finding.kind.label): \(finding)")
+        worst = finding.kind
+      }
+      if SmallFile.exists("\(directory)/\(Restore.markerName)") {
+        try output.write(line: "a restore into \(directory) has not finished: run 'logctl restore' again")
+        worst = .damage
+        return try output.flush()
+      }
+      try output.flush()
+      let inspector = try LogInspector(directory: directory)
       try output.write(line: "log \(inspector.metadata.incarnation)")
       var batches = 0
       var last: LogEnd?
@@ -92,12 +103,13 @@ struct LogVerifyCommand: AsyncParsableCommand {
       }
       for file in manifest?.files ?? [] where !evicted.contains(file) {
         try output.write(line: "\(directory)/\(file.name): \(file.bytes) bytes")
-        guard let finding = inspector.verify(file) else { continue }
+        guard let finding = try inspector.verify(file) else { continue }
         try output.write(line: "  \(finding.kind.label): \(finding)")
         worst = .damage
       }
       let end = last.map { "ends at offset \($0.nextOffset), index \($0.nextIndex), term \($0.lastTerm)" }
       try output.write(line: "\(batches) batches; the log \(end ?? "has no readable segment")")
+      if worst != nil { try output.write(line: "Stop the server, and run 'logctl log repair \(directory)'.") }
       try output.flush()
     }
     if worst != nil { throw ExitCode(FailureCode.other.rawValue) }

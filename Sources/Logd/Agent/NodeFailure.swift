@@ -27,6 +27,9 @@ struct NodeFailure: CustomStringConvertible {
       text =
         "cannot listen on \(configuration.bindAddress) for gossip: \(reason); "
         + "choose another address with --\(SettingKey.bindAddress.rawValue)"
+    case LogError.io("open", let file, EACCES) where access(file, F_OK) == 0:
+      text += "; 'sudo logctl log repair \(configuration.dataDirectory)' gives the files to the directory's owner, "
+      text += "who must be logd's user; or name another directory with --\(SettingKey.dataDirectory.rawValue)"
     case LogError.io(_, _, let code) where [EACCES, EPERM, EROFS, ENOTDIR, EEXIST, ENOENT].contains(code):
       text += "; use --\(SettingKey.dataDirectory.rawValue) to name a directory that logd's user can write to"
     default:

@@ -65,8 +65,8 @@ struct NodeService: Service {
       health.beat(now: .now)
     }
     defer { heartbeat.cancel() }
-    let log = try await openLog(on: readers)
-    let name = try findName(in: log)
+    let archive = try configuration.files.locateArchive()
+    let (log, name) = try await openLog(on: readers)
     let replica = try await startReplica(named: name, log: log, on: threads)
     var gossip = gossip
     gossip.name = MemberName(name)
@@ -129,7 +129,7 @@ struct NodeService: Service {
     services.append(LinkShareService(replica: replica, clients: keeper, uploads: uploads))
     services.append(LeadershipService(replica: replica, timeout: configuration.shutdownTimeout / 2))
     services.append(NodeFilesService(files: nodeFiles, environment: fileEnvironment))
-    if let location = try configuration.files.locateArchive() {
+    if let location = archive {
       services.insert(ArchiveService(files: nodeFiles, location: location, connections: uploads), at: 1)
     }
     if let tokens = security?.tokens { services.insert(TokenKeysService(keys: tokens.keys), at: 0) }
@@ -320,7 +320,8 @@ struct NodeService: Service {
     ) { [board] in board.post(.kafka, $0) }
   }
 
-  private func openLog(on readers: NIOThreadPool) async throws -> Log {
+  /// Every reason to refuse the directory comes before the first change.
+  private func openLog(on readers: NIOThreadPool) async throws -> (log: Log, nodeName: String) {
     try await readers.runIfActive { [configuration, memory, logger] in
       let start = ContinuousClock.now
       let contents = DirectoryContents.inspect(configuration.dataDirectory)
@@ -328,16 +329,21 @@ struct NodeService: Service {
       guard !SmallFile.exists("\(configuration.dataDirectory)/\(Restore.markerName)") else {
         throw ArchiveError("a restore into \(configuration.dataDirectory) has not finished: run 'logctl restore' again")
       }
-      let log = try Log(
+      let opening = try Log.Opening(
         directory: configuration.dataDirectory,
         configuration: configuration.log(within: memory),
         isReplicated: { $0.flatMap { Raft.Configuration(decoding: $0.payload) }?.voters.count ?? 1 > 1 })
-      for line in log.recovery.lines { logger.notice("recovery: \(line)") }
-      if let folder = log.derivedState.manifest.stored.values.first, configuration.files.archiveURL == nil {
+      if let folder = opening.derivedState.manifest.stored.values.first, configuration.files.archiveURL == nil {
         throw ArchiveError(
           "the log in \(configuration.dataDirectory) has records that are only in \(folder): start the node with "
             + "--archive-url, or restore with --full")
       }
+      try configuration.replica(within: memory).check(opening)
+      try checkRetentionNote()
+      try PortCheck.run(configuration)
+      let name = try findName(in: opening)
+      let log = try Log(opening)
+      for line in log.recovery.lines { logger.notice("recovery: \(line)") }
       if case .foreignFiles(let names) = contents {
         logger.notice(
           "created a log in a directory that was not empty",
@@ -352,14 +358,20 @@ struct NodeService: Service {
           "offsets_of": "topic log", "next_index": "\(log.flushedEnd.nextIndex)",
           "topics": "\(log.derivedState.topics.topicsByName.count)",
         ])
-      return log
+      return (log, name)
     }
   }
 }
 
 extension NodeService {
+  /// A note that the system does not let the node read would be replaced like a damaged one, and its hold be lost.
+  private func checkRetentionNote() throws(LogError) {
+    let path = "\(configuration.dataDirectory)/\(RetentionNote.fileName)"
+    if DiskFileSystem().hasFile(path) { _ = try DiskFile(path, .reading).read(at: 0, count: 1) }
+  }
+
   /// Returns the node's name as stored in the log, or the configured name if the log has none.
-  private func findName(in log: Log) throws -> String {
+  private func findName(in log: Log.Opening) throws -> String {
     let name = try NodeNameResolver.name(
       configured: configuration.nodeName, isGiven: configuration.isNodeNameGiven, known: NodeNameResolver.name(in: log),
       directory: configuration.dataDirectory)

@@ -25,7 +25,7 @@ enum NodeNameResolver {
     }.first
   }
 
-  static func name(in log: Log) -> String? {
+  static func name(in log: Log.Opening) -> String? {
     let state = log.derivedState
     let configurations = [state.configuration, state.previousConfiguration].compactMap { noted in
       noted.flatMap { Raft.Configuration(decoding: $0.payload) }

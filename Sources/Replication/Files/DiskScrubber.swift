@@ -33,6 +33,10 @@ struct DiskScrubber {
         }
       }
       guard let damage else { continue }
+      guard !damage.isOfSystem else {
+        files.logger.warning("the scrub cannot read a file", metadata: ["why": "\(damage)"])
+        continue
+      }
       damaged.increment()
       files.logger.warning("the scrub has found damage", metadata: ["damage": "\(damage.finding)"])
     }

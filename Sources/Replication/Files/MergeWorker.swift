@@ -194,6 +194,9 @@ struct MergeWorker {
 
   private func report(lacking: Int) {
     lackingCount.record(lacking)
+    if let error = files.log.merged.unreadable.values.map(\.description).min() {
+      return files.replica.updateFiles { $0.lack = "\(error); \(SegmentRepairer.systemRemedy)" }
+    }
     let lack =
       files.lacksArchive
       ? "it has no --archive-url, and cannot read the records that are only in object storage"
@@ -205,6 +208,10 @@ struct MergeWorker {
   }
 
   private mutating func fetch(_ file: MergedFile, _ view: Replica.FileView) async throws {
+    if let error = files.log.merged.unreadable[file] {
+      failures += 1
+      throw Unfetched(description: "\(error); \(SegmentRepairer.systemRemedy)")
+    }
     let isHopeless =
       view.status.leader != nil && failingSince.map { files.now - $0 > Self.unavailableFileTimeout } ?? false
     let manifest = view.committed.state.manifest

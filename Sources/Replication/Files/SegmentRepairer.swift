@@ -15,6 +15,10 @@ struct SegmentRepairer {
   /// The wait after a failure doubles up to this, for each attempt reads and writes a segment.
   private static let longestBackoff = Duration.seconds(30)
 
+  /// The advice for a file that the system does not let the node read.
+  static let systemRemedy =
+    "the node keeps the file and tries again; check its owner and mode, the limit on open files, and the disk"
+
   struct Unrepaired: Error, CustomStringConvertible { var description: String }
 
   private let files: NodeFiles
@@ -52,10 +56,8 @@ struct SegmentRepairer {
     let damage = files.log.damage.filter { reported.contains($0.segment) }
     reported = Set(damage.map(\.segment))
     damaged.record(damage.count)
-    let text = damage.first.map {
-      $0.error.finding
-        + (failure == nil ? "; it is being repaired" : "; no member has supplied it yet: see the node's log")
-    }
+    let progress = failure == nil ? "it is being repaired" : "no member has supplied it yet: see the node's log"
+    let text = damage.first.map { "\($0.error.finding); \($0.error.isOfSystem ? Self.systemRemedy : progress)" }
     files.replica.updateFiles { $0.damage = text }
   }
 
@@ -64,12 +66,12 @@ struct SegmentRepairer {
     guard var repair = try await files.runBlocking({ try SegmentRepair(ofSegmentAt: segment, in: files.log) })
     else { return }
     if reported.insert(segment).inserted {
-      found.increment()
+      let isDamaged = !repair.damage.isOfSystem
+      if isDamaged { found.increment() }
+      let remedy = isDamaged ? "check the disk; the node repairs it from other members" : Self.systemRemedy
       files.logger.error(
-        "a segment is damaged",
-        metadata: [
-          "damage": "\(repair.damage.finding)", "what_to_do": "check the disk; the node repairs it from other members",
-        ])
+        isDamaged ? "a segment is damaged" : "a segment cannot be read",
+        metadata: ["damage": "\(repair.damage.finding)", "what_to_do": "\(remedy)"])
       publish()
     }
     let status = try await files.nodeStatus()

@@ -51,7 +51,10 @@ package struct SystemFileEnvironment: FileEnvironment {
   }
 
   package func readSmallFile(_ path: String) throws -> [UInt8]? {
-    SmallFile.exists(path) ? try SmallFile.read(path) : nil
+    do { return try SmallFile.read(path) } catch {
+      guard error.isMissingFile else { throw error }
+      return nil
+    }
   }
 
   package func replaceSmallFile(_ path: String, with bytes: [UInt8]) throws { try SmallFile.replace(path, with: bytes) }

@@ -150,7 +150,8 @@ extension Replica {
   /// The error that a reader gets for a failed read: damage here is no loss of data while other members have the
   /// records.
   func readError(_ error: any Error) -> any Error {
-    guard let error = error as? LogError, error.damagedFile != nil, state.cluster.members?.members.count ?? 1 > 1 else {
+    guard let error = error as? LogError, error.unusableFile != nil, state.cluster.members?.members.count ?? 1 > 1
+    else {
       return error
     }
     return LogError.elsewhere(why: error.finding)

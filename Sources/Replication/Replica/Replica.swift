@@ -118,11 +118,7 @@ package final class Replica: Sendable {
     metrics: ReplicaMetrics, health: ClusterHealth, spanBuffer: SpanBuffer? = nil,
     logger: Logger
   ) throws(RestoreError) -> Replica {
-    if case let version = log.derivedState.clusterVersion, version > configuration.supportedVersion {
-      throw RestoreError(
-        description: "the log in \(log.path) has cluster version \(version), and this release supports up to "
-          + "\(configuration.supportedVersion): run the release that wrote it")
-    }
+    try configuration.checkVersion(of: log.derivedState, in: log.path)
     let environment = CorrectedEnvironment(environment)
     let peer = Peer(id: name, incarnation: log.metadata.incarnation)
     let core = RaftCore(

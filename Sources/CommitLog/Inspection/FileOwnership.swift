@@ -1,0 +1,44 @@
+import LogFormat
+import ReplicatedState
+
+/// Finds and mends the files of a log that the owner of its directory cannot use, as after a tool has run as root.
+package struct FileOwnership {
+  /// The files whose names do not begin with a number. Anything else in the directory is not the server's.
+  private static let fixedNames: Set = [
+    LogMetadata.name, VoteFile.name, EndMark.name, DirectoryLock.name, CutIntent.name, ResetIntent.name,
+    LogState.reserveName, MergeReserve.name, RetentionNote.fileName, "repaired-header", "gossip-peers",
+    "committed-schemas", "faulty-objects", "scrubbed-object", "archive-recovery",
+  ]
+  private static let suffixes = [
+    Store.suffix, Index.suffix, PartitionIndex.suffix, TimeIndex.suffix, StateFile.suffix, HeadCopy.suffix,
+    RepairedStore.suffix, RunIndex.suffix, MergedFile.suffix,
+  ]
+
+  private let directory: Directory
+  private let owner: DirectoryOwner?
+
+  package init(directory path: String) {
+    directory = Directory(existing: path, in: DiskFileSystem())
+    owner = DirectoryOwner(of: path)
+  }
+
+  package func findings() throws(LogError) -> [LogFinding] {
+    guard let owner, directory.has(LogMetadata.name) || directory.has(VoteFile.name) else { return [] }
+    return try directory.names().filter { name in
+      let isNumbered = name.first?.isNumber == true && Self.suffixes.contains(where: name.hasSuffix)
+      return (isNumbered || Self.fixedNames.contains(name))
+        && !owner.canUse(directory.path(of: name), writes: !name.hasSuffix(MergedFile.suffix))
+    }.map {
+      LogFinding(
+        kind: .repairable, file: directory.path(of: $0), position: FilePosition(0),
+        what: "the directory's owner, \(owner.description), cannot read or write it")
+    }
+  }
+
+  /// Changes owners and modes, and no contents.
+  func mend() throws(LogError) -> [LogFinding] {
+    let findings = try findings()
+    for finding in findings { try owner?.reclaim(finding.file) }
+    return findings
+  }
+}
