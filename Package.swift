@@ -583,6 +583,13 @@ let allTargets: [Target] =
       ],
       swiftSettings: swiftSettings),
     .testTarget(
+      name: "DamageTests",
+      dependencies: [
+        "Archive", "Broker", "CommitLog", "LogFormat", "Logctl", "MergeSimulator", "NodeSimulation", "Raft",
+        "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore, argumentParser,
+      ],
+      swiftSettings: swiftSettings),
+    .testTarget(
       name: "RPCServerTests",
       dependencies: [
         "Compression", "ProgLogAPI", "RPCServer", "TestSupport", nioCore, nioPosix, nioEmbedded, nioHTTP1, nioHTTP2,

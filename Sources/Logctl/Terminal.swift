@@ -20,6 +20,9 @@ struct SystemError: Error, CustomStringConvertible {
 
 /// Standard output and standard error.
 enum Terminal {
+  /// Takes the place of both streams, for a test that runs a command in its own process.
+  @TaskLocal static var capture: (@Sendable ([UInt8]) -> Void)?
+
   static func isTerminal(_ descriptor: Int32) -> Bool { isatty(descriptor) == 1 }
 
   /// One line on standard error. If it cannot be written there is no other place to tell.
@@ -36,6 +39,7 @@ enum Terminal {
 
   /// - Throws: ``OutputClosed`` or ``SystemError``.
   static func write(_ bytes: [UInt8], to descriptor: Int32) throws {
+    if let capture { return capture(bytes) }
     var written = 0
     while written < bytes.count {
       let count = bytes.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress! + written, $0.count - written) }

@@ -94,7 +94,7 @@ def background(name: str, patterns: Sequence[str], excluded: Sequence[str] = ())
 
 
 BASIC = [
-    background("nodes", tests_of("NodeSimulation"), excluded=PLANTED),
+    background("nodes", tests_of("Damage NodeSimulation"), excluded=PLANTED),
     background("simulations", tests_of("Gossip Mirror Raft Simulation"), excluded=PLANTED + GOSSIP_NODES + SERF),
     # In one part, these would run alone for minutes after all others.
     background("operator-1", EARLY_OPERATOR, excluded=TIMED),

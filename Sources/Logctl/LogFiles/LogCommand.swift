@@ -20,6 +20,9 @@ struct LogCommand: ParsableCommand {
     subcommands: [
       LogVerifyCommand.self, LogDumpCommand.self, LogRepairCommand.self, LogStatusCommand.self, LogMergeCommand.self,
     ])
+
+  /// The commands reach a data directory only through this, so that tests can run them on a simulated disk.
+  @TaskLocal static var fileSystem: any FileSystem = DiskFileSystem()
 }
 
 /// Ends the process with one line and exit code 1 when `body` fails.

@@ -47,7 +47,7 @@ struct LogDumpCommand: ParsableCommand {
 
   func run() throws {
     try withLogErrors {
-      let inspector = try LogInspector(directory: directory)
+      let inspector = try LogInspector(directory: directory, fileSystem: LogCommand.fileSystem)
       if try !inspector.mergedFileNames().isEmpty {
         Terminal.complain("older records are in merged files, and are not printed: read them from a running server")
       }

@@ -92,7 +92,7 @@ struct LogRepairCommand: ParsableCommand {
 
   private func repair() throws -> LogRepair.Outcome {
     do {
-      return try LogRepair(directory: directory).run(
+      return try LogRepair(directory: directory, fileSystem: LogCommand.fileSystem).run(
         discardingDamage: discardFromDamage, term: Self.term, forgotten: forgottenMembers, standing: standing)
     } catch let error as LogError {
       switch error {

@@ -44,7 +44,7 @@ struct LogVerifyCommand: AsyncParsableCommand {
     }
   }
 
-  private func verify(_ directory: String) throws {
+  func verify(_ directory: String) throws {
     var worst: LogFinding.Kind?
     try withLogErrors {
       var output = Output(isLive: true)
@@ -59,7 +59,7 @@ struct LogVerifyCommand: AsyncParsableCommand {
         return try output.flush()
       }
       try output.flush()
-      let inspector = try LogInspector(directory: directory)
+      let inspector = try LogInspector(directory: directory, fileSystem: LogCommand.fileSystem)
       try output.write(line: "log \(inspector.metadata.incarnation)")
       var batches = 0
       var last: LogEnd?
@@ -88,7 +88,7 @@ struct LogVerifyCommand: AsyncParsableCommand {
         if finding.kind == .damage { worst = .damage }
       }
       let manifest = state?.manifest
-      let evicted = Set((manifest?.stored ?? FileMap()).keys.filter { !SmallFile.exists("\(directory)/\($0.name)") })
+      let evicted = Set((manifest?.stored ?? FileMap()).keys.filter { !LogCommand.fileSystem.hasFile("\(directory)/\($0.name)") })
       if !evicted.isEmpty {
         try output.write(
           line: "\(evicted.count) merged files are in object storage only; 'logctl backup verify' reads them")

@@ -24,7 +24,10 @@ struct SimulatedFileEnvironment: FileEnvironment {
   /// Blocking work is one event, in which no time passes.
   func pause(until deadline: NIODeadline, isCancelled: () -> Bool) -> Bool { !isCancelled() }
 
-  func readSmallFile(_ path: String) -> [UInt8]? { process.disk.content(of: path) }
+  func readSmallFile(_ path: String) throws -> [UInt8]? {
+    try process.disk.checkPermission(for: path)
+    return process.disk.content(of: path)
+  }
 
   func replaceSmallFile(_ path: String, with bytes: [UInt8]) throws {
     let (disk, temporary) = (process.disk, path + ".new")

@@ -6,6 +6,8 @@ package struct DiskImage: Sendable {
   var directories: [String: DirectoryImage] = ["/": DirectoryImage()]
   /// Counts the starts of the machine.
   var bootID: UInt64 = 1
+  /// The numbers of the files that cannot be opened, as if another user owned them.
+  var forbidden: Set<Int> = []
 
   package init() {}
 
@@ -53,6 +55,7 @@ package struct DiskImage: Sendable {
   package func afterCrash(_ outcome: inout CrashOutcome) -> DiskImage {
     var found = DiskImage()
     found.bootID = bootID + 1
+    found.forbidden = forbidden
     // In order: the outcome is drawn along the way. A directory comes after the one that holds it.
     for (path, directory) in directories.sorted(by: { $0.key < $1.key }) {
       let (parent, name) = Self.split(path)

@@ -109,6 +109,21 @@ package final class SimulatedDisk: FileSystem {
     }
   }
 
+  /// Makes every opening of the file fail with EACCES, until ``permitAll()``. It can still be replaced or removed.
+  package func forbid(_ path: String) {
+    state.withLock { state in
+      guard let file = state.image.file(at: path) else { preconditionFailure("there is no file \(path)") }
+      state.image.forbidden.insert(file)
+    }
+  }
+
+  package func permitAll() { state.withLock { $0.image.forbidden = [] } }
+
+  package func checkPermission(for path: String) throws(LogError) {
+    let isForbidden = state.withLock { $0.image.file(at: path).map($0.image.forbidden.contains) ?? false }
+    if isForbidden { throw .io(operation: "open", file: path, errno: EACCES) }
+  }
+
   // MARK: FileSystem
 
   package var bootID: UInt64? { state.withLock { $0.image.bootID } }
@@ -156,6 +171,7 @@ package final class SimulatedDisk: FileSystem {
   }
 
   package func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File {
+    try checkPermission(for: path)
     let (file, handle) = try state.withLock { (state) throws(LogError) in
       try state.checkRunning(path)
       let isThere = state.image.file(at: path) != nil
