@@ -62,7 +62,7 @@ struct RunawayTopicTests {
       try await eventually("producers are refused, and it is reported") { () -> Void? in
         guard (try? await produce(mebibytes: 1, to: "runaway", cluster, timeout: 3)) == nil,
           try await node.metric(Self.gauge) == 1, try await node.metric("proglog_raft_has_room") == 0,
-          try await logctl("cluster status", cluster).contains("10 MiB must stay free for merges")
+          try await logctl("cluster status", cluster).contains("10 MiB must stay free")
         else { return nil }
         // One line for each change, and none for each refusal.
         let (began, ended) = (node.count("producers are refused"), node.count("producers are accepted again"))

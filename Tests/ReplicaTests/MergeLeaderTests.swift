@@ -74,8 +74,7 @@ import Testing
   private func summary(_ actions: [MergeLeader.Action]) -> [String] {
     actions.compactMap { action in
       switch action {
-      case .setSpace(let space):
-        space.flatMap { $0.pressure == .short ? "short at \($0.freeBytes / Self.mebibyte)" : nil }
+      case .setSpace(let space): space.pressure == .short ? "short at \(space.freeBytes / Self.mebibyte)" : nil
       case .handOver(let peer): "hand over to \(peer.id.name)"
       case .conclude(let change): change == .abandon ? "abandon" : "finish"
       case .reportDisagreement: "disagreement"

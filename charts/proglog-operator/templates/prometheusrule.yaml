@@ -409,6 +409,7 @@ spec:
         - alert: ProgLogDataDamaged
           expr: |
             proglog_damaged_segments > 0
+              or proglog_log_lost_entries > 0
               or (proglog_merged_lacking_files > 0 unless rate(proglog_merged_fetched_bytes_total[5m]) > 0)
           for: 10m
           labels:
