@@ -11,8 +11,9 @@ final class CountingFileSystem: FileSystem {
   fileprivate let count = Atomic(0)
   /// Creating a file whose name contains this fails as on a full disk.
   let refusedName = Mutex<String?>(nil)
-  /// Opening a file whose name contains this fails with EIO.
+  /// Opening a file whose name contains this fails with ``unreadableErrno``.
   let unreadableName = Mutex<String?>(nil)
+  let unreadableErrno = Mutex(EACCES)
 
   var readBytes: Int { count.load(ordering: .relaxed) }
 
@@ -24,13 +25,14 @@ final class CountingFileSystem: FileSystem {
   func hasFile(_ path: String) -> Bool { base.hasFile(path) }
   func rename(_ path: String, to target: String) throws(LogError) { try base.rename(path, to: target) }
   func remove(_ path: String) throws(LogError) { try base.remove(path) }
+  func openRefusingLink(_ path: String) throws(LogError) -> any File { try base.openRefusingLink(path) }
 
   func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File {
     if mode == .created, let refused = refusedName.withLock({ $0 }), path.contains(refused) {
       throw .noSpace(file: path)
     }
     if unreadableName.withLock({ $0.map { path.contains($0) } }) == true {
-      throw .io(operation: "open", file: path, errno: EIO)
+      throw .io(operation: "open", file: path, errno: unreadableErrno.withLock { $0 })
     }
     return CountedFile(try base.open(path, mode), in: self)
   }

@@ -42,11 +42,13 @@ struct HarmedDirectoryTests {
     return findings
   }
 
-  private func repair(discarding: Bool, otherVoters: [String] = []) throws -> LogRepair.Outcome {
+  private func repair(
+    discarding: Bool, otherVoters: [String] = [], on fileSystem: (any FileSystem)? = nil
+  ) throws -> LogRepair.Outcome {
     let standing = LogRepair.Standing(
       otherVoters: otherVoters, otherMembers: otherVoters, areOthersGone: false, clusterID: "c",
       vote: ByteBuffer(string: "new"))
-    return try LogRepair(directory: path, fileSystem: disk).run(
+    return try LogRepair(directory: path, fileSystem: fileSystem ?? disk).run(
       discardingDamage: discarding, term: { _, _, _ in Term(2) }, standing: { _, _ in standing })
   }
 
@@ -138,6 +140,119 @@ struct HarmedDirectoryTests {
     #expect(rig.log.merged.lacking.isEmpty && rig.log.damage.isEmpty)
   }
 
+  @Test(arguments: [Store.suffix, StateFile.suffix, MergedFile.suffix, "meta", "vote"])
+  func `A repair gives nothing up for an error of the disk`(suffix: String) throws {
+    try rig.reopen {
+      disk.unreadableErrno.withLock { $0 = EIO }
+      disk.unreadableName.withLock { $0 = suffix }
+      defer { disk.unreadableName.withLock { $0 = nil } }
+      try expectRefusal { try repair(discarding: true) }
+    }
+  }
+
+  @Test func `A merged file that the disk fails to read is fetched, unless the error passes`() throws {
+    let keeper = FileKeeper(rig.log)
+    disk.unreadableErrno.withLock { $0 = EIO }
+    disk.unreadableName.withLock { $0 = MergedFile.suffix }
+    #expect(throws: LogError.self) { try rig.offsets(in: 1) }
+    #expect(try keeper.keep(rig.log.derivedState) == .fetch(rig.log.merged.lacking))
+    #expect(rig.log.merged.unreadable.isEmpty)
+    let file = try #require(rig.manifest.files.first)
+    #expect(try LogInspector(directory: path, fileSystem: disk).verify(file)?.diskError != nil)
+    disk.unreadableName.withLock { $0 = nil }
+    _ = try keeper.keep(rig.log.derivedState)
+    #expect(rig.log.merged.lacking.isEmpty)
+  }
+
+  /// Begins a second segment that has a state file of its own.
+  private func addSegment() throws {
+    try rig.append([.mergeChange(.endSegment, timestamp: rig.now)])
+    try rig.write(to: 1)
+    try rig.log.saveState(forStartBefore: rig.log.flushedEnd.nextIndex)
+    try #require(Files.names(path, StateFile.suffix).count == 2)
+  }
+
+  /// Flips a bit in the last record of a store.
+  private func damageRecord(in store: String) throws {
+    var bytes = try Files.read(store)
+    let value = try #require(bytes.ranges(of: [UInt8](repeating: 7, count: 100)).last)
+    bytes[value.lowerBound] ^= 1
+    try Files.write(store, bytes)
+  }
+
+  @Test func `A partial state needs the flag even beside a sound later one`() throws {
+    try addSegment()
+    try rig.reopen {
+      try Files.remove(file(StateFile.suffix))
+      let before = try contents()
+      #expect(try repair(discarding: false).lostState != nil)
+      #expect(try contents() == before)
+      let outcome = try repair(discarding: true)
+      #expect(outcome.cutTo == nil && outcome.repaired.contains { $0.what.contains("consumer groups") })
+      #expect(try findings().isEmpty)
+    }
+    #expect(try rig.offsets(in: 1) == [0, 1, 2, 3, 4, 5])
+  }
+
+  @Test func `Damage in a sealed segment does not keep the vote from being rebuilt, and a cut keeps the states`() throws
+  {
+    try addSegment()
+    try rig.reopen {
+      try damageRecord(in: file(Store.suffix))
+      try Files.remove(file("vote"))
+      let outcome = try repair(discarding: false)
+      #expect(outcome.damage != nil && outcome.repaired.count == 1)
+      _ = try Log.Opening(directory: path)
+      let aside = try #require(try repair(discarding: true).keptAside)
+      #expect(try Files.names(aside, StateFile.suffix).count == 2)
+    }
+  }
+
+  @Test func `A store that a server removes during a verification is no finding`() throws {
+    try addSegment()
+    try rig.reopen {
+      let inspector = try LogInspector(directory: path)
+      try Store.removeFiles(base: inspector.bases[0], in: Directory(existing: path, in: disk))
+      try inspector.verify { #expect($0.findings.isEmpty) }
+    }
+  }
+
+  @Test func `A store from the copy of a head forgets no members, even without the end mark`() throws {
+    try rig.log.close()
+    try Files.remove(file(Store.suffix))
+    try Files.remove(path + "/" + EndMark.name)
+    try expectRefusal { try LogRepair(directory: path).run(discardingDamage: true, forgotten: { _ in ["b"] }) }
+    #expect(try repair(discarding: true).cutTo != nil)
+  }
+
+  @Test(arguments: [HeadCopy.suffix, "meta", "vote", "lock"])
+  func `A repair neither copies nor changes the target of a link`(suffix: String) throws {
+    try rig.log.close()
+    let link = try file(suffix)
+    let secret = Array("secret".utf8)
+    try Files.write(path + "/target", secret)
+    try Files.remove(link)
+    try #require(symlink("target", link) == 0)
+    try expectRefusal { try repair(discarding: true) }
+    #expect(try Files.read(path + "/target") == secret)
+  }
+
+  @Test func `A log opens with a linked store`() throws {
+    try rig.reopen {
+      let store = try file(Store.suffix)
+      try #require(rename(store, path + "/target") == 0 && symlink("target", store) == 0)
+    }
+    #expect(try rig.offsets(in: 1) == [0, 1, 2, 3, 4])
+  }
+
+  @Test(.enabled(if: geteuid() == 0, "only root can give files away"))
+  func `A server may run as root in a user's directory, and keeps its files while it runs`() throws {
+    try rig.reopen { try #require(chown(path, 1234, 4321) == 0) }
+    #expect(try FileOwnership(directory: path).findings().isEmpty)
+    #expect(throws: LogError.self) { try LogRepair(directory: path) }
+    #expect(try DirectoryOwner.isRoots(file("meta")))
+  }
+
   @Test(.enabled(if: geteuid() == 0, "only root can give files away"))
   func `Root's files get the directory's owner, and those of an earlier repair are mended`() throws {
     func owners() throws -> Set<[UInt32]> {
@@ -151,10 +266,10 @@ struct HarmedDirectoryTests {
     try rig.reopen {
       try Files.write(path + "/notes", [1])
       try Files.remove(file("vote"))
-      try #require(chown(path, 1234, 4321) == 0)
+      try #require(chown(path, 1234, 4321) == 0 && chown(path + "/meta", 1234, 4321) == 0)
       let found = try FileOwnership(directory: path).findings().map(\.file)
       #expect(try found.contains(file(Store.suffix)) && !found.contains(path + "/notes"))
-      _ = try repair(discarding: false)
+      _ = try repair(discarding: false, on: DiskFileSystem())
       #expect(try owners() == [[1234, 4321]])
     }
   }

@@ -22,7 +22,14 @@ package struct FileOwnership {
     owner = DirectoryOwner(of: path)
   }
 
-  package func findings() throws(LogError) -> [LogFinding] {
+  /// Root has made the log, so the server may run as root in another user's directory.
+  private var isRoots: Bool {
+    [LogMetadata.name, DirectoryLock.name].allSatisfy { DirectoryOwner.isRoots(directory.path(of: $0)) }
+  }
+
+  package func findings() throws(LogError) -> [LogFinding] { isRoots ? [] : try unusableFiles() }
+
+  private func unusableFiles() throws(LogError) -> [LogFinding] {
     guard let owner, directory.has(LogMetadata.name) || directory.has(VoteFile.name) else { return [] }
     return try directory.names().filter { name in
       let isNumbered = name.first?.isNumber == true && Self.suffixes.contains(where: name.hasSuffix)
@@ -37,8 +44,17 @@ package struct FileOwnership {
 
   /// Changes owners and modes, and no contents.
   func mend() throws(LogError) -> [LogFinding] {
-    let findings = try findings()
-    for finding in findings { try owner?.reclaim(finding.file) }
-    return findings
+    let isOptional = isRoots
+    var mended: [LogFinding] = []
+    for finding in try unusableFiles() {
+      do throws(LogError) {
+        try owner?.reclaim(finding.file)
+        mended.append(finding)
+      } catch {
+        // In a container, root may lack the right to give files away.
+        guard isOptional else { throw error }
+      }
+    }
+    return mended
   }
 }

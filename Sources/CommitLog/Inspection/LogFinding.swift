@@ -16,6 +16,8 @@ package struct LogFinding: Hashable, Sendable, CustomStringConvertible {
   package let file: String
   package let position: FilePosition
   package let what: String
+  /// The disk has failed to read the bytes. They may be sound, so no repair gives them up.
+  var diskError: LogError?
 
   package var description: String { "\(file) at byte \(position): \(what)" }
 }

@@ -110,10 +110,21 @@ package struct LogInspector: Sendable {
     for finding in identity { try report(SegmentReport(finding)) }
     var isDamaged = !identity.isEmpty
     try verifySegments { segment in
+      // A running server may have removed it meanwhile.
+      if segment.file.hasSuffix(Store.suffix), !directory.fileSystem.hasFile(segment.file) { return }
       isDamaged = isDamaged || segment.isDamaged
       try report(segment)
     }
-    if !isDamaged, let refusal = try refusalOfStart() { try report(SegmentReport(refusal)) }
+    if !isDamaged, let refusal = try repeatedRefusalOfStart() { try report(SegmentReport(refusal)) }
+  }
+
+  /// Beside a running server, a store may vanish or grow while it is read. That does not happen twice at one place.
+  private func repeatedRefusalOfStart() throws(LogError) -> LogFinding? {
+    let first = Result { () throws(LogError) in try refusalOfStart() }
+    guard first != .success(nil), first == Result(catching: { () throws(LogError) in try refusalOfStart() }) else {
+      return nil
+    }
+    return try first.get()
   }
 
   /// Asks the code of a start. Other members do not count, since damage that they can mend is damage too.
@@ -347,6 +358,9 @@ extension SegmentReport {
     guard !error.isOfSystem else { throw error }
     switch error {
     case .damaged(let file, let position, let what): add(.damage, file, position, what)
+    case _ where error.isOfDisk:
+      let what = "\(error); check the disk. If the error stays, copy the directory with ddrescue, and repair the copy"
+      findings.append(LogFinding(kind: .damage, file: file, position: FilePosition(0), what: what, diskError: error))
     default: add(.damage, file, FilePosition(0), error.description)
     }
   }

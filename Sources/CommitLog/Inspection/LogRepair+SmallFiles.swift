@@ -29,12 +29,41 @@ extension LogRepair {
   /// Returns the standing by the newest state that can be read; nil if it is not known.
   package typealias StandingOfNode = (_ log: CommittedState, _ own: LogIncarnation) -> Standing?
 
-  /// The state file of the first segment was written anew, without its large tables.
-  struct RebuiltState {
+  /// The state file of the first segment is missing or damaged.
+  struct LostState {
     let file: String
     let first: LogIndex
+    /// The segment's checkpoint, which lacks the large tables.
+    let partial: DerivedState
     /// The newest segment that has all tables of its own, from which a start takes them.
-    let intact: LogIndex?
+    let intact: (base: LogIndex, state: DerivedState)?
+
+    var finding: LogFinding {
+      LogFinding(kind: .damage, file: file, position: FilePosition(0), what: "it is missing or damaged")
+    }
+
+    var loss: String {
+      "what was written before index \(first) about consumer groups and their offsets, queues, users with their "
+        + "ACLs and quotas, schemas, producers' sequences, and transactions, whose aborted records can appear as "
+        + "committed. Records, topics and their settings stay"
+    }
+
+    var advice: String {
+      "If you have it, or older segments, put them back; a backup has its tables too. Otherwise repeat with "
+        + "--discard-from-damage, which loses \(loss)"
+    }
+
+    var findingWithAdvice: LogFinding {
+      let start = "The server starts without it, and gets it from other members if there are any"
+      return LogFinding(
+        kind: .damage, file: file, position: FilePosition(0), what: "\(finding.what). \(start). \(advice)")
+    }
+  }
+
+  /// The state file was written anew, without its large tables.
+  struct RebuiltState {
+    let lost: LostState
+    /// These words say where the old file is.
     let note: String
   }
 
@@ -46,10 +75,7 @@ extension LogRepair {
     of log: CommittedState?, rebuilt: RebuiltState?, discardingDamage: Bool, standing: StandingOfNode
   ) throws(LogError) -> [LogFinding] {
     guard !inspector.bases.isEmpty || inspector.pendingReset != nil else { throw try refusalWithoutSegments() }
-    let lostState = rebuilt.map {
-      LogFinding(kind: .damage, file: $0.file, position: FilePosition(0), what: "it is missing or damaged")
-    }
-    guard let damage = inspector.metadataDamage ?? inspector.voteDamage ?? lostState else { return [] }
+    guard let damage = inspector.metadataDamage ?? inspector.voteDamage ?? rebuilt?.lost.finding else { return [] }
     let incarnation = inspector.metadata.incarnation
     guard let standing = log.flatMap({ standing($0, incarnation) }) else {
       throw damage.refusal("The cluster's members cannot be read either. Replace this member, or restore a backup")
@@ -61,9 +87,7 @@ extension LogRepair {
           + "for good, repeat with --discard-from-damage --without-members")
     }
     var findings: [LogFinding] = []
-    if let rebuilt, let lostState {
-      findings.append(try accept(rebuilt, lostState, standing, discardingDamage: discardingDamage))
-    }
+    if let rebuilt { findings.append(try accept(rebuilt, standing, discardingDamage: discardingDamage)) }
     if let damage = inspector.voteDamage {
       let note = try keepOld(VoteFile.name)
       try VoteFile.create(in: directory, incarnation: incarnation, content: standing.vote)
@@ -80,27 +104,19 @@ extension LogRepair {
   }
 
   private func accept(
-    _ state: RebuiltState, _ damage: LogFinding, _ standing: Standing, discardingDamage: Bool
+    _ state: RebuiltState, _ standing: Standing, discardingDamage: Bool
   ) throws(LogError) -> LogFinding {
-    if let intact = state.intact {
-      return damage.mended(
-        "it was rebuilt in part\(state.note). This node loses nothing, because the segment at index \(intact) has all "
-          + "tables. New members and archives would lack some until the segments before that are merged, so run "
-          + "'logctl log merge' first")
+    let lost = state.lost
+    guard discardingDamage else { throw lost.finding.refusal(lost.advice) }
+    var how = "it was rebuilt in part\(state.note). Lost is \(lost.loss)"
+    if let intact = lost.intact {
+      how += ". This node has those tables only while the segment at index \(intact.base) or a later one keeps them"
     }
-    let loss =
-      "what was written before index \(state.first) about consumer groups and their offsets, queues, users with their "
-      + "ACLs and quotas, schemas, producers' sequences, and transactions, whose aborted records can appear as "
-      + "committed. Records, topics and their settings stay"
-    guard discardingDamage else {
-      throw damage.refusal(
-        "If you have it, or older segments, put them back; a backup has its tables too. Otherwise repeat with "
-          + "--discard-from-damage, which loses \(loss)")
+    how += ". If the node has an --archive-url, give it a new one"
+    if !standing.otherMembers.isEmpty {
+      how += ". Replace the other members, whose tables now differ: \(standing.otherMembers.joined(separator: ", "))"
     }
-    let members = standing.otherMembers.joined(separator: ", ")
-    return damage.mended(
-      "it was rebuilt in part\(state.note). Lost is \(loss). If the node has an --archive-url, give it a new one"
-        + (members.isEmpty ? "" : ". Replace the other members, whose tables now differ: \(members)"))
+    return lost.finding.mended(how)
   }
 
   /// Returns the words that say where the old file is; none if it is missing.
@@ -140,20 +156,28 @@ extension LogRepair {
 
   // MARK: The first segment's state
 
-  /// Writes the state file of the first segment from its checkpoint, if no sound one is there.
-  func rebuildFirstState() throws(LogError) -> RebuiltState? {
+  /// Returns nil if the first segment has a sound state, or no sound checkpoint to make one from.
+  func findLostState() throws(LogError) -> LostState? {
     func state(_ read: (Store) throws(LogError) -> DerivedState?, at base: LogIndex) throws(LogError) -> DerivedState? {
       try LogError.unlessDamaged { () throws(LogError) in try read(openStore(base)) } ?? nil
     }
     guard let first = inspector.bases.first,
       try state({ (store) throws(LogError) in try store.savedState() }, at: first) == nil,
-      var rebuilt = try state({ (store) throws(LogError) in try store.partialCheckpoint() }, at: first)
+      let partial = try state({ (store) throws(LogError) in try store.partialCheckpoint() }, at: first)
     else { return nil }
     var intact: (base: LogIndex, state: DerivedState)?
     for base in inspector.bases.dropFirst().reversed() where intact == nil {
       intact = try state({ (store) throws(LogError) in try store.savedState() }, at: base).map { (base, $0) }
     }
-    let file = try openStore(first).stateFile
+    let file = directory.path(of: Store.name(first, suffix: StateFile.suffix))
+    return LostState(file: file, first: first, partial: partial, intact: intact)
+  }
+
+  /// Writes the state file of the first segment from its checkpoint.
+  func rebuild(_ lost: LostState) throws(LogError) -> RebuiltState {
+    let intact = lost.intact
+    var rebuilt = lost.partial
+    let file = try openStore(lost.first).stateFile
     if rebuilt.clusterVersion.has(.largeManifest) {
       if intact == nil, try directory.names().contains(where: { RunIndex.number(inName: $0) != nil }) {
         throw .damaged(
@@ -166,7 +190,7 @@ extension LogRepair {
     rebuilt.skipLostSchemaIDs(seed: "\(inspector.metadata.incarnation)")
     let note = try keepOld(file.name)
     try file.write(rebuilt)
-    return RebuiltState(file: directory.path(of: file.name), first: first, intact: intact?.base, note: note)
+    return RebuiltState(lost: lost, note: note)
   }
 
   /// Returns the files that the state's manifest had. Each is either still in use, or an input of a later merge.

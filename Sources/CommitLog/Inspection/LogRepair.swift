@@ -9,7 +9,7 @@ package import ReplicatedState
 /// finished. With it, when asked: the log is cut at the first damage, and what is cut off is kept aside. A replica of a cluster
 /// is better replaced than cut: its peers have the records.
 ///
-/// Each run is rehearsed on a ``DraftFileSystem``, so that one that refuses, or leaves a segment damaged, changes nothing.
+/// Each run is rehearsed on a ``DraftFileSystem``, and changes nothing unless a start accepts the result.
 package struct LogRepair {
   /// Returns an unused term if the node is its cluster's only member. No other node may append entries by itself.
   package typealias TermOfSoleMember = (_ vote: ByteBuffer, _ log: CommittedState, _ own: LogIncarnation) -> Term?
@@ -35,11 +35,26 @@ package struct LogRepair {
   /// - Throws: `locked` while a process has the log open.
   package init(directory path: String, fileSystem: any FileSystem = DiskFileSystem()) throws(LogError) {
     self.fileSystem = fileSystem
+    let directory = Directory(existing: path, in: fileSystem)
+    let early = try Self.presentLock(of: directory)
     reclaimed = fileSystem is DiskFileSystem ? try FileOwnership(directory: path).mend() : []
     // First without the lock, which would make a file in a directory that is no log.
     inspector = try LogInspector(directory: path, fileSystem: fileSystem)
-    lock = try DirectoryLock(Directory(existing: path, in: fileSystem))
+    lock = if let early { early } else { try DirectoryLock(directory) }
     verified = VerifiedFiles()
+  }
+
+  /// Takes the lock of a log that has one, so that no owner changes beside a running server.
+  ///
+  /// - Returns: nil if there is none, or if its own mode has to be mended first.
+  private static func presentLock(of directory: Directory) throws(LogError) -> DirectoryLock? {
+    guard directory.has(DirectoryLock.name), [LogMetadata.name, VoteFile.name].contains(where: directory.has) else {
+      return nil
+    }
+    do throws(LogError) { return try DirectoryLock(directory) } catch {
+      guard case .io(_, _, EACCES) = error else { throw error }
+      return nil
+    }
   }
 
   /// The same log once more, as it is now in that file system.
@@ -60,6 +75,8 @@ package struct LogRepair {
     package fileprivate(set) var damagedFiles: [LogFinding] = []
     /// An earlier repair was interrupted after its cut, and only one that may discard finishes it.
     package fileprivate(set) var unfinished: LogFinding?
+    /// The first segment's state is lost, and a start takes the tables from a later one.
+    package fileprivate(set) var lostState: LogFinding?
     /// The oldest segments are missing, and no other member can have them.
     package fileprivate(set) var lostSegments: LogFinding?
     /// The log ends here now: records from its offset on are gone.
@@ -82,12 +99,14 @@ package struct LogRepair {
     let draft = DraftFileSystem(over: fileSystem, checksWriteAccess: true) { [path = directory.path] file in
       let name = file.dropFirst(path.count)
       return name.hasPrefix("/" + Self.asidePrefix) || name.contains(MergedFile.suffix)
+        || name == "/" + MergedFileWriter.temporaryStem + Directory.temporarySuffix
     }
     var outcome = try run(in: draft)
-    if let damage = outcome.damage, outcome.cutTo == nil {
+    if let refusal = try LogRepair(again: self, in: draft).inspector.refusalOfStart() {
+      guard let damage = outcome.damage, outcome.cutTo == nil else {
+        throw LogError.damaged(file: refusal.file, position: refusal.position, what: refusal.what)
+      }
       outcome = Outcome(damage: damage)
-    } else if let refusal = try LogRepair(again: self, in: draft).inspector.refusalOfStart() {
-      throw LogError.damaged(file: refusal.file, position: refusal.position, what: refusal.what)
     } else if draft.hasChanges {
       outcome = try run(in: fileSystem)
     }
@@ -95,21 +114,29 @@ package struct LogRepair {
     return outcome
   }
 
+  /// - Parameter hasLostStores: the only store was just made from the copy of a head.
   private func mend(
-    discardingDamage: Bool, term: TermOfSoleMember, forgotten: ForgottenMembers, standing: StandingOfNode
+    discardingDamage: Bool, hasLostStores: Bool = false, term: TermOfSoleMember, forgotten: ForgottenMembers,
+    standing: StandingOfNode
   ) throws -> Outcome {
     if discardingDamage, let finding = try discardDamagedNote() ?? restoreStoreFromHead() {
       var outcome = try LogRepair(again: self, in: directory.fileSystem).mend(
-        discardingDamage: true, term: term, forgotten: forgotten, standing: standing)
+        discardingDamage: true, hasLostStores: finding.isInStore, term: term, forgotten: forgotten, standing: standing)
       outcome.repaired.insert(finding, at: 0)
       return outcome
     }
     var outcome = Outcome(repaired: try restoreHeads())
-    let rebuilt = try rebuildFirstState()
+    let lostState = try findLostState()
+    // Only a log that cannot be read without it gets the state unasked, in a rehearsal that ends with a refusal.
+    var rebuilt: RebuiltState?
+    if let lostState, discardingDamage || lostState.intact == nil { rebuilt = try rebuild(lostState) }
     // Up to the one that is damaged: what is behind it cannot stay.
     var reports: [SegmentReport] = []
     var newest = inspector.pendingReset.map { CommittedState($0.state, end: $0.start) }
+    let reliesOnSegments =
+      discardingDamage || rebuilt != nil || inspector.metadataDamage != nil || inspector.voteDamage != nil
     try inspector.verifySegments { report in
+      if reliesOnSegments, let error = report.findings.compactMap(\.diskError).first { throw error }
       if let state = report.derived, let end = report.end { newest = CommittedState(state, end: end) }
       guard reports.last?.isDamaged != true else { return }
       reports.append(report)
@@ -122,6 +149,13 @@ package struct LogRepair {
     outcome.damage = reports.last?.findings.filter { $0.kind == .damage && !$0.file.hasSuffix(HeadCopy.suffix) }.min {
       $0.position < $1.position
     }
+    if hasLostStores, outcome.damage == nil {
+      // The mark that would show the loss is gone too, and the lost entries may have added members.
+      outcome.damage = LogFinding(
+        kind: .damage, file: directory.path(of: EndMark.name), position: FilePosition(0),
+        what: "it does not say how far the log had been synced")
+    }
+    if rebuilt == nil { outcome.lostState = lostState?.findingWithAdvice }
     // A cut needs the checkpoints. It mends the rest itself, once it is sure not to refuse.
     let cuts = discardingDamage && outcome.damage != nil
     for finding in repairable where !cuts || finding.isInStore { try repair(finding, in: reports) }
@@ -147,8 +181,7 @@ package struct LogRepair {
     guard let term = try inspector.ownTerm(after: log, term) else { return outcome }
     let salvage = try inspector.findSalvage(log, of: inspector.bases[...], damaged: Set(damaged.keys))
     guard salvage.isNeeded, salvage.isPossible, !damaged.isEmpty || !salvage.orphans.isEmpty else { return outcome }
-    try cut(
-      reports, at: nil, damagedNames: Array(damaged.keys), term: { _, _, _ in term }, &outcome)
+    try cut(reports, at: nil, term: { _, _, _ in term }, &outcome)
     return outcome
   }
 
@@ -175,6 +208,11 @@ package struct LogRepair {
     return findings
   }
 
+  /// An error of the disk may pass, so it is no reason to give up a file's records.
+  private func requireReadable(_ damaged: [String: LogFinding]) throws(LogError) {
+    if let error = damaged.keys.sorted().compactMap({ damaged[$0]?.diskError }).first { throw error }
+  }
+
   /// Without its note, the log is judged by what its segments hold: perhaps it is longer than its owner wanted, which a replica
   /// finds out as it did before.
   private func discardDamagedNote() throws(LogError) -> LogFinding? {
@@ -193,7 +231,10 @@ package struct LogRepair {
       let store = try openStore(base)
       _ = try Index.make(of: store, in: directory)
     } else if let base = Store.baseIndex(ofName: name, suffix: HeadCopy.suffix) {
-      _ = try copyAside(name)
+      do throws(LogError) { _ = try copyAside(name) } catch {
+        // A bad sector must not keep the copy from being made anew.
+        guard error.isOfDisk else { throw error }
+      }
       try HeadCopy.save(of: openStore(base))
     } else if let base = Store.baseIndex(ofName: name, suffix: StateFile.suffix) {
       _ = try copyAside(name)
@@ -213,11 +254,9 @@ package struct LogRepair {
   /// Keeps a copy of everything from the damage on, then removes the later segments, the newest first, and cuts this one. A
   /// crash in the middle leaves a log that is damaged still and can be repaired again.
   ///
-  /// - Parameters:
-  ///   - damage: nil if the segments are sound, and only merged files are to be salvaged.
-  ///   - damagedNames: the damaged merged files, if the caller has verified them all.
+  /// - Parameter damage: nil if the segments are sound, and only merged files are to be salvaged.
   private func cut(
-    _ reports: [SegmentReport], at damage: LogFinding?, damagedNames: [String]? = nil, term: TermOfSoleMember,
+    _ reports: [SegmentReport], at damage: LogFinding?, term: TermOfSoleMember,
     forgotten: ForgottenMembers = { _ in [] }, _ outcome: inout Outcome
   ) throws(LogError) {
     func refusal(_ what: String) -> LogError {
@@ -246,9 +285,11 @@ package struct LogRepair {
       )
     }
     let ownTerm = try inspector.ownTerm(after: log, term)
-    let names = if let damagedNames { damagedNames } else { Array(try damagedFiles(of: log.state.manifest).keys) }
+    let names = try damagedFiles(of: log.state.manifest)
+    // Other members mend a file that the disk fails to read.
+    if ownTerm != nil { try requireReadable(names) }
     // Other members mend a damaged file, so it stays where it is.
-    let damaged = names.filter { ownTerm != nil || !directory.has($0) }
+    let damaged = names.keys.filter { ownTerm != nil || !directory.has($0) }
     var salvage = try inspector.findSalvage(log, of: staying, damaged: Set(damaged))
     let term = salvage.isNeeded && salvage.isPossible ? ownTerm : nil
     if salvage.isNeeded, term == nil, let example = salvage.orphans.last ?? salvage.indexes.first {
@@ -291,12 +332,13 @@ package struct LogRepair {
     try directory.remove(MergeReserve.name)
     let before = Set(try inspector.mergedFileNames())
     let aside = bases.isEmpty && salvage.orphans.isEmpty ? nil : try makeDirectoryAside()
+    let names = bases.flatMap { [Store.name($0), Store.name($0, suffix: StateFile.suffix)] }.filter(directory.has)
     do throws(LogError) {
       if let term { try salvage.prepare(in: term) }
-      if let aside { for base in bases { try keep(Store.name(base), in: aside) } }
+      if let aside { for name in names { try keep(name, in: aside) } }
     } catch {
       for name in try inspector.mergedFileNames() where !before.contains(name) { try directory.remove(name) }
-      if let aside { for base in bases { try directory.fileSystem.remove(aside + "/" + Store.name(base)) } }
+      if let aside { for name in names { try directory.fileSystem.remove(aside + "/" + name) } }
       throw error
     }
     guard let aside else { return nil }
@@ -340,7 +382,8 @@ package struct LogRepair {
   }
 
   private func keep(_ name: String, in aside: String) throws(LogError) {
-    let source = try directory.open(name, .reading)
+    // The copy goes to the directory's owner, who may have no right to a link's target.
+    let source = try directory.fileSystem.openRefusingLink(directory.path(of: name))
     let copy = try directory.fileSystem.open(aside + "/" + name, .created)
     var position: UInt64 = 0
     while true {

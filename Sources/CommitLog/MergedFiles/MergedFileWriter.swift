@@ -15,6 +15,8 @@ struct MergedFileWriter {
   /// Runs are joined while they span no more than a quarter of their age. So old records need few runs, and retention, which
   /// removes whole runs, is late by no more than that share.
   private static let ageToSpan: Int128 = 4
+  /// Each file has this name until it is whole.
+  static let temporaryStem = "merge"
 
   private let point: MergePoint
   private let directory: Directory
@@ -145,7 +147,7 @@ struct MergedFileWriter {
 
   private mutating func write(_ bytes: ByteBuffer) throws(LogError) {
     guard bytes.readableBytes > 0 else { return }
-    if file == nil { file = try UnfinishedFile("merge", in: directory) }
+    if file == nil { file = try UnfinishedFile(Self.temporaryStem, in: directory) }
     try file?.write(bytes, at: position)
     position += UInt64(bytes.readableBytes)
   }

@@ -12,7 +12,7 @@ package final class MergedFiles: Sendable {
     var runs: [MergedFile: RunDirectory] = [:]
     /// Their sound blocks are served until they are replaced.
     var damaged: Set<MergedFile> = []
-    /// The system has refused to read these. They may be sound, so they are not replaced.
+    /// The system or the disk has refused to read these. They may be sound, so they are tried again.
     var unreadable: [MergedFile: LogError] = [:]
     var indexes = RunIndexes()
     /// The indexed files that are on the disk too.
@@ -84,7 +84,7 @@ package final class MergedFiles: Sendable {
     if let known = state.withLock({ $0.runs[file] }) { return known }
     let runs: RunDirectory
     do throws(LogError) { runs = RunDirectory(try MergedFileReader(file.name, in: directory).runs(of: file)) } catch {
-      if error.isOfSystem { suspect(file, error) }
+      if error.isOfSystem || error.isOfDisk { suspect(file, error) }
       throw error
     }
     state.withLock { $0.runs[file] = runs }
@@ -98,12 +98,12 @@ package final class MergedFiles: Sendable {
   }
 
   /// The errors with which the system has refused to read files. Those files must not be replaced.
-  package var unreadable: [MergedFile: LogError] { state.withLock { $0.unreadable } }
+  package var unreadable: [MergedFile: LogError] { state.withLock { $0.unreadable.filter(\.value.isOfSystem) } }
 
-  /// Reads the ``unreadable`` files again, and forgets the errors that have passed.
+  /// Reads the files again that the system or the disk has refused, and forgets the errors that have passed.
   func retryUnreadable() {
     // A failure notes itself.
-    for file in unreadable.keys.inMergeOrder { try? verify(file) }
+    for file in state.withLock({ $0.unreadable }).keys.inMergeOrder { try? verify(file) }
   }
 
   /// Whether a reader could get a record here that a tombstone has deleted, although the tombstone's age is counted already. That
@@ -149,7 +149,7 @@ package final class MergedFiles: Sendable {
   /// The copy of an indexed file is only a cache, so it goes.
   private func suspect(_ file: MergedFile, _ error: LogError) {
     state.withLock { state in
-      state.unreadable[file] = error.isOfSystem && !state.catalog.isIndexed(file) ? error : nil
+      state.unreadable[file] = (error.isOfSystem || error.isOfDisk) && !state.catalog.isIndexed(file) ? error : nil
       if !error.isOfSystem, state.runs[file] != nil { state.damaged.insert(file) }
     }
     if error.damagedFile != nil { try? evict(file) }

@@ -25,7 +25,7 @@ enum HeadCopy {
     } catch {
       guard !error.isOfSystem else { throw error }
     }
-    guard let (header, checkpoint) = try head(of: directory.open(name, .reading)),
+    guard let (header, checkpoint) = try read(name, in: directory),
       header.base.nextIndex == base, header.incarnation == incarnation
     else { return false }
     let file = try directory.open(Store.name(base), .existing)
@@ -39,10 +39,19 @@ enum HeadCopy {
   {
     let name = Store.name(base, suffix: suffix)
     guard directory.has(name) else { return false }
-    let found = try LogError.unlessDamaged { () throws(LogError) in try head(of: directory.open(name, .reading)) }
     // A running server may have removed it meanwhile.
-    guard let (header, _) = found ?? nil else { return directory.has(name) }
+    guard let (header, _) = try read(name, in: directory) else { return directory.has(name) }
     return header.base.nextIndex != base || header.incarnation != incarnation
+  }
+
+  /// Returns nil if the copy is damaged, or on a bad sector.
+  private static func read(
+    _ name: String, in directory: Directory
+  ) throws(LogError) -> (header: StoreHeader, checkpoint: ByteBuffer)? {
+    do throws(LogError) { return try head(of: directory.open(name, .reading)) } catch {
+      guard error.damagedFile != nil else { throw error }
+      return nil
+    }
   }
 
   /// The header and checkpoint at the start of a store or a copy; nil unless both are sound.

@@ -21,6 +21,11 @@ struct DirectoryOwner {
     try? owner.withEntry(path) { (descriptor, status) throws(LogError) in try owner.take(descriptor, status, path) }
   }
 
+  static func isRoots(_ path: String) -> Bool {
+    var file = stat()
+    return lstat(path, &file) == 0 && file.st_uid == 0
+  }
+
   /// Whether the owner can open the file for what the server does with it.
   func canUse(_ path: String, writes: Bool) -> Bool {
     var file = stat()

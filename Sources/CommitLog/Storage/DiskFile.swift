@@ -17,11 +17,39 @@ package final class DiskFile: File {
     try self.init(path, mode, scheduler: nil)
   }
 
-  convenience init(_ path: String, _ mode: FileMode, scheduler: DiskScheduler?) throws(LogError) {
-    let descriptor = retrying { open(path, mode.flags, 0o640) }
+  /// Root runs tools in the server's directory, whose owner must not reach other users' files through links.
+  convenience init(
+    _ path: String, _ mode: FileMode, scheduler: DiskScheduler?, followsLink: Bool = true
+  ) throws(LogError) {
+    let isNew = mode == .created || (mode == .kept && access(path, F_OK) != 0)
+    var descriptor = retrying { open(path, mode.flags | O_NOFOLLOW, 0o640) }
+    if descriptor < 0, errno == ELOOP, followsLink { descriptor = try Self.openLink(path, mode) }
     guard descriptor >= 0 else { throw .failed("open", path, errno: errno) }
-    if mode == .created || mode == .kept { DirectoryOwner.handOver(path) }
+    if isNew { DirectoryOwner.handOver(path) }
     self.init(path: path, descriptor: descriptor, scheduler: scheduler)
+  }
+
+  /// Returns the result of `open` for a name that is a symbolic link.
+  private static func openLink(_ path: String, _ mode: FileMode) throws(LogError) -> Int32 {
+    let refusal = LogError.io(operation: "open", file: path, errno: ELOOP)
+    switch mode {
+    case .kept: throw refusal
+    case .created:
+      unlink(path)
+      return retrying { open(path, mode.flags | O_NOFOLLOW, 0o640) }
+    case .reading, .existing:
+      let descriptor = retrying { open(path, mode.flags) }
+      guard descriptor >= 0, mode == .existing, geteuid() == 0 else { return descriptor }
+      var link = stat()
+      var target = stat()
+      guard lstat(path, &link) == 0, link.st_mode & S_IFMT == S_IFLNK, fstat(descriptor, &target) == 0,
+        link.st_uid == 0 || link.st_uid == target.st_uid
+      else {
+        close(descriptor)
+        throw refusal
+      }
+      return descriptor
+    }
   }
 
   private init(path: String, descriptor: Int32, scheduler: DiskScheduler?) {

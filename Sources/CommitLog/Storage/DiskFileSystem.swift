@@ -62,6 +62,10 @@ package struct DiskFileSystem: FileSystem {
     try DiskFile(path, mode, scheduler: scheduler)
   }
 
+  package func openRefusingLink(_ path: String) throws(LogError) -> any File {
+    try DiskFile(path, .reading, scheduler: scheduler, followsLink: false)
+  }
+
   package func rename(_ path: String, to target: String) throws(LogError) {
     guard Glibc.rename(path, target) == 0 else { throw .failed("rename", path, errno: errno) }
   }

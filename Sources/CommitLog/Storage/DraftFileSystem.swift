@@ -52,7 +52,8 @@ final class DraftFileSystem: FileSystem {
     var names = Set(state.directories.contains(path) ? [] : try base.names(inDirectory: path))
     for (file, content) in state.files {
       guard case (path, let name) = Self.split(file) else { continue }
-      if content == nil { names.remove(name) } else { names.insert(name) }
+      // The base says whether a file that was only opened is still there.
+      if content == nil { names.remove(name) } else if content?.origin != file { names.insert(name) }
     }
     return names.union(state.directories.map(Self.split).filter { $0.parent == path }.map(\.name)).sorted()
   }
@@ -83,6 +84,11 @@ final class DraftFileSystem: FileSystem {
     }
     state.withLock { $0.files[path] = content }
     return DraftFile(path: path, content: content, original: original)
+  }
+
+  func openRefusingLink(_ path: String) throws(LogError) -> any File {
+    if let origin = try content(at: path, for: "open").origin { _ = try base.openRefusingLink(origin) }
+    return try open(path, .reading)
   }
 
   func rename(_ path: String, to target: String) throws(LogError) {

@@ -19,10 +19,17 @@ package protocol FileSystem: Sendable {
   /// Whether there is a file of that name. True if the system does not say, so that opening it names the error.
   func hasFile(_ path: String) -> Bool
   func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File
+  /// Opens a file for reading, unless its name is a symbolic link.
+  func openRefusingLink(_ path: String) throws(LogError) -> any File
   /// Replaces `target` when it is there.
   func rename(_ path: String, to target: String) throws(LogError)
   /// Removes a name; it is no error when it is not there. Who has the file open goes on with it.
   func remove(_ path: String) throws(LogError)
+}
+
+extension FileSystem {
+  /// A file system without links needs no more than this.
+  package func openRefusingLink(_ path: String) throws(LogError) -> any File { try open(path, .reading) }
 }
 
 package enum DirectoryCreation: Sendable {

@@ -39,12 +39,13 @@ package enum LogError: Error, Hashable, Sendable {
     }
   }
 
-  /// The file that is missing, or whose bytes are wrong; nil for any other error.
+  /// The file that is missing, or whose bytes are wrong or on a bad sector; nil for any other error. A checked copy
+  /// may replace it.
   package var damagedFile: String? {
     switch self {
     case .damaged(let file, _, _): file
     // EBADMSG and EUCLEAN are how ext4 and XFS report that their own checksums fail.
-    case .io(_, let file, let number) where [ENOENT, EBADMSG, EUCLEAN].contains(number): file
+    case .io(_, let file, let number) where [EIO, ENOENT, EBADMSG, EUCLEAN].contains(number): file
     default: nil
     }
   }
@@ -52,6 +53,11 @@ package enum LogError: Error, Hashable, Sendable {
   /// Whether the system has refused a call. That says nothing about the file's bytes, and may pass.
   package var isOfSystem: Bool {
     if case .io = self { damagedFile == nil } else { false }
+  }
+
+  /// Whether the disk has failed a call. The cause may be a bad sector or a loose cable, so nothing may be given up.
+  var isOfDisk: Bool {
+    if case .io(_, _, EIO) = self { true } else { false }
   }
 
   /// The file that is damaged, or that the system does not let this process use now.
@@ -68,7 +74,7 @@ package enum LogError: Error, Hashable, Sendable {
   /// Returns nil if `read` meets damage. Any other error may pass, and is no reason to give anything up.
   static func unlessDamaged<Value>(_ read: () throws(LogError) -> Value) throws(LogError) -> Value? {
     do throws(LogError) { return try read() } catch {
-      guard error.damagedFile != nil else { throw error }
+      guard error.damagedFile != nil, !error.isOfDisk else { throw error }
       return nil
     }
   }
@@ -80,6 +86,8 @@ extension LogError: CustomStringConvertible {
   package var description: String {
     switch self {
     case .invalidConfiguration(let what): "invalid log configuration: \(what)"
+    case .io("open", let file, ELOOP):
+      "\(file) is a symbolic link, which is not followed here: replace it with the file itself"
     case .io(let operation, let file, let number): "\(operation) \(file): \(Self.text(number))"
     case .noSpace(let file): "no space left to write \(file): free some space or enlarge the volume"
     case .syncFailed(let file, let number):

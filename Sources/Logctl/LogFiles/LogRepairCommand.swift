@@ -22,8 +22,8 @@ struct LogRepairCommand: ParsableCommand {
       gives up only the damaged blocks, and in the topic log all records before them. It refuses a cut after \
       which the server would lead alone, without members that have joined since the damage.
 
-      On a cluster's only voter, it also rebuilds the files meta and vote. It rebuilds a lost .state file too, with \
-      --discard-from-damage if that loses tables such as the groups' offsets. It gives files that the directory's \
+      On a cluster's only voter, it also rebuilds the files meta and vote. With --discard-from-damage it rebuilds a \
+      lost first .state file, which loses tables such as the groups' offsets. It gives files that the directory's \
       owner cannot use back to that user. A repair that refuses changes no file's contents.
 
       Exit code: 0 if the log is good now, 1 if damage remains.
@@ -53,10 +53,12 @@ struct LogRepairCommand: ParsableCommand {
       let outcome = try repair()
       var output = Output(isLive: true)
       for finding in outcome.repaired { try output.write(line: "mended \(finding)") }
-      if let damage = outcome.damage { try output.write(line: "\(damage.kind.label): \(damage)") }
+      if let damage = outcome.lostState ?? outcome.damage { try output.write(line: "\(damage.kind.label): \(damage)") }
       if let end = outcome.cutTo {
         let rest = outcome.keptAside.map { "the rest is in \($0)" } ?? "the rest is lost"
         try output.write(line: "cut: the log ends at offset \(end.nextOffset), index \(end.nextIndex) now; \(rest)")
+      } else if outcome.lostState != nil {
+        isGood = false
       } else if outcome.damage != nil {
         isGood = false
         try output.write(
@@ -99,6 +101,10 @@ struct LogRepairCommand: ParsableCommand {
       // The usual advice would be to run this command.
       case .damaged: Terminal.complain("\(error.finding). Nothing was changed")
       case .io(_, _, EACCES), .io(_, _, EPERM): Terminal.complain("\(error); run the repair as root")
+      case .io("read", _, EIO):
+        Terminal.complain(
+          "\(error); check the disk. If the error stays, replace this member, or copy the directory with ddrescue and "
+            + "repair the copy")
       default: throw error
       }
       throw ExitCode(FailureCode.other.rawValue)

@@ -14,7 +14,7 @@ struct LogVerifyCommand: AsyncParsableCommand {
     discussion: """
       Prints a line for each segment, and one for each finding with its file and position:
         note        fixed automatically when the log is next opened
-        repairable  an index, a checkpoint, a copy, or a file's owner; 'logctl log repair' mends it
+        repairable  an index, checkpoint, copy or owner; 'logctl log repair' mends it
         DAMAGE      synced data is not what was written
 
       It changes nothing and takes no lock. What a running server is writing may look like an unfinished write.
@@ -88,7 +88,8 @@ struct LogVerifyCommand: AsyncParsableCommand {
         if finding.kind == .damage { worst = .damage }
       }
       let manifest = state?.manifest
-      let evicted = Set((manifest?.stored ?? FileMap()).keys.filter { !LogCommand.fileSystem.hasFile("\(directory)/\($0.name)") })
+      let evicted = Set(
+        (manifest?.stored ?? FileMap()).keys.filter { !LogCommand.fileSystem.hasFile("\(directory)/\($0.name)") })
       if !evicted.isEmpty {
         try output.write(
           line: "\(evicted.count) merged files are in object storage only; 'logctl backup verify' reads them")

@@ -208,10 +208,6 @@ struct MergeWorker {
   }
 
   private mutating func fetch(_ file: MergedFile, _ view: Replica.FileView) async throws {
-    if let error = files.log.merged.unreadable[file] {
-      failures += 1
-      throw Unfetched(description: "\(error); \(SegmentRepairer.systemRemedy)")
-    }
     let isHopeless =
       view.status.leader != nil && failingSince.map { files.now - $0 > Self.unavailableFileTimeout } ?? false
     let manifest = view.committed.state.manifest
@@ -220,6 +216,12 @@ struct MergeWorker {
     if isHopeless || files.disk.free < bytes + files.segmentBytes {
       try await files.runBlocking { [files] in try files.keeper.removeObsolete(by: view.committed.state) }
       try? await removeEntries(before: view.committed.state.topics.neededFrom)
+    }
+    // This comes after the removals, or one unreadable file would fill the disk.
+    if let error = files.log.merged.unreadable[file] {
+      failingSince = failingSince ?? files.now
+      failures += 1
+      throw Unfetched(description: "\(error); \(SegmentRepairer.systemRemedy)")
     }
     try await files.runBlocking { [files] in try files.makeSpace(for: bytes) }
     var reasons: [String] = []

@@ -60,7 +60,12 @@ def assert_keeps_a_record(node):
 
 @pytest.mark.parametrize(
     ("call", "code"),
-    [("fallocate", errno.ENOSYS), ("fallocate", errno.EPERM), ("fsync of /", errno.EINVAL)],
+    [
+        ("fallocate", errno.ENOSYS),
+        ("fallocate", errno.EPERM),
+        ("fallocate", errno.EINVAL),
+        ("fsync of /", errno.EINVAL),
+    ],
 )
 def test_a_node_does_without_an_optional_call(start, lacking, call, code):
     node = start(lacking(call, code))
