@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Nodes whose disks their producers have filled.
+/// Nodes with only the topic `log`, whose disks their producers or other processes have filled.
 @Suite(
   .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), .serialized,
   .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
@@ -12,6 +12,8 @@ struct FullDiskTests {
     "1MiB", "--retention-interval", "200ms",
   ]
   private static let diskBytes = 24 << 20
+  /// Retention can then free two segments.
+  private static let bytesBeforeOthers = 17 << 20
   /// A record's length with its line feed.
   private static let recordBytes = 8 << 10
   /// As many records as the server takes at once: each sync of theirs waits behind those of all other tests.
@@ -89,14 +91,20 @@ struct FullDiskTests {
 
   @Test(
     "so do three whose disks are all full, though none has as many records as another, and with one of them gone",
-    arguments: ["1", "3", newestClusterVersion])
-  func threeNodes(clusterVersion: String) async throws {
+    arguments: ["1", newestClusterVersion], [false, true])
+  func threeNodes(clusterVersion: String, isFilledByOthers: Bool) async throws {
     var disks: [SmallDisk] = []
     for number in 0..<3 { disks.append(try await SmallDisk(bytes: Self.diskBytes + number << 16)) }
     let directories = Dictionary(uniqueKeysWithValues: disks.enumerated().map { ($0, "\($1.path)/data") })
     try await LogdCluster.with(
       3, directories: directories, arguments: Self.arguments + ["--initial-cluster-version", clusterVersion]
     ) { cluster in
+      if isFilledByOthers {
+        #expect(
+          try await produce(Self.bytesBeforeOthers / Self.recordBytes, at: cluster.addresses, timeout: "60").status == 0
+        )
+        for disk in disks { try disk.fill(leaving: 0) }
+      }
       _ = try await fill(cluster.addresses)
 
       let leader = try await cluster.leader()

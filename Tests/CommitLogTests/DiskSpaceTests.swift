@@ -1,3 +1,4 @@
+import ReplicatedState
 import Testing
 
 @testable import CommitLog
@@ -13,12 +14,23 @@ import Testing
     #expect([384, 383, 256, 255].map { space(free: $0, of: 1024).pressure } == [.ample, .low, .low, .short])
   }
 
-  @Test func `Without merges two segments stay free, or a sixteenth of a small disk, of which the reserve is two thirds`() {
+  @Test func `Without merges half a segment stays free, of which the reserve is two thirds`() {
     let spaces = ([10_000, 1024, 64, 24] as [UInt64]).map {
       DiskSpace(freeBytes: $0 << 20, totalBytes: $0 << 20, segmentBytes: 64 << 20, needsMerges: false)
     }
-    #expect(spaces.map { $0.requiredBytes >> 20 } == [128, 64, 8, 6])
-    #expect(spaces.map { $0.reserveBytes(largestFileBytes: 0, preallocationBytes: 0) >> 20 } == [85, 42, 5, 4])
+    #expect(spaces.map { $0.requiredBytes >> 20 } == [32, 32, 16, 6])
+    #expect(spaces.map { $0.reserveBytes(largestFileBytes: 0, preallocationBytes: 0) >> 20 } == [21, 21, 10, 4])
+  }
+
+  /// The manual asks for the limit, two segments and 4 MiB. The log must pass its limit before retention deletes.
+  @Test(arguments: [1, 4, 8, 64, 1024] as [UInt64])
+  func `A disk of the manual's size admits producers until the log is over its limit`(mebibytes: UInt64) {
+    let segment = mebibytes << 20
+    let spare = 2 * segment + (4 << 20)
+    let taken = min(UInt64(Log.Configuration().preallocationBytes), segment) + (2 << 20)
+    let space = DiskSpace(
+      freeBytes: spare - taken, totalBytes: 64 * segment + spare, segmentBytes: segment, needsMerges: false)
+    #expect(space.admits(.producer))
   }
 
   @Test func `The reserve alone lets a merge write a segment, or three quarters of a file`() {

@@ -36,11 +36,11 @@ struct LostSegmentTests {
     try lab.letRetentionRun()
   }
 
-  private func removeOldestSegments(of victims: [Int], in lab: RetentionLab) throws {
+  private func removeOldestSegments(of victims: [Int], keeping count: Int = 2, in lab: RetentionLab) throws {
     for node in lab.cluster.nodes { lab.cluster.end(node, .kill) }
     for node in victims.map({ lab.cluster.nodes[$0] }) {
       let stores = try node.disk.names(inDirectory: Node.directory).filter { $0.hasSuffix(".store") }.sorted()
-      for name in stores.dropLast(2) { try node.disk.remove("\(Node.directory)/\(name)") }
+      for name in stores.dropLast(count) { try node.disk.remove("\(Node.directory)/\(name)") }
     }
     for node in lab.cluster.nodes { lab.cluster.start(node) }
   }
@@ -76,10 +76,7 @@ struct LostSegmentTests {
   }
 
   private func reviewLoss(in lab: RetentionLab, acceptingBefore end: LogIndex? = nil) throws -> LossReview {
-    var review: LossReview?
-    try lab.control { $0.reviewLoss(acceptingBefore: end).assumeIsolated().whenSuccess { review = $0 } }
-    try lab.run { review != nil }
-    return try #require(review)
+    try lab.perform { try await $0.reviewLoss(acceptingBefore: end) }
   }
 
   private func isHealthy(_ lab: RetentionLab) -> Bool {
@@ -106,6 +103,46 @@ struct LostSegmentTests {
       try lab.run { isHealthy(lab) }
       let first = try lab.cluster.nodes[voter].server?.log.read(from: Offset(0), maximumBytes: 1).first
       #expect(first?.baseOffset == Offset(0))
+    }
+  }
+
+  @Test(arguments: [VersionPlan(.log), .newest])
+  func `A reader that was down keeps its records, although it cannot catch up`(versions: VersionPlan) throws {
+    try RetentionLab(versions, nodes: 2).use { lab in
+      let reader = try lab.follower()
+      let voter = try #require(lab.cluster.nodes.firstIndex { $0 !== reader })
+      try lab.change(.demote(NodeID(reader.name))).get()
+      try writeLog(in: lab)
+      lab.cluster.end(reader, .kill)
+      try writeLog(in: lab)
+      try removeOldestSegments(of: [voter], in: lab)
+      try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("too far behind") == true }
+      try lab.letRetentionRun()
+      #expect(reader.server?.log.startOffset == Offset(0))
+
+      lab.cluster.end(reader, .kill)
+      try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("start \(reader.name)") == true }
+      #expect(try reviewLoss(in: lab, acceptingBefore: reviewLoss(in: lab).end).outcome == .accepted)
+      lab.cluster.start(reader)
+      try lab.run { isHealthy(lab) && reader.server?.log.flushedEnd.nextOffset == Offset(24) }
+    }
+  }
+
+  @Test func `A reader that has only a part of the lost records can be promoted`() throws {
+    try RetentionLab(.newest, nodes: 2).use { lab in
+      let reader = try lab.follower()
+      let voter = try #require(lab.cluster.nodes.firstIndex { $0 !== reader })
+      try lab.change(.demote(NodeID(reader.name))).get()
+      try writeLog(in: lab)
+      try removeOldestSegments(of: [1 - voter], keeping: 4, in: lab)
+      try removeOldestSegments(of: [voter], in: lab)
+      try lab.run { lab.status(of: lab.cluster.leader)?.problem?.contains("cluster promote") == true }
+      let start = try #require(reader.server?.log.startOffset)
+      try lab.change(.promote(NodeID(reader.name))).get()
+      try lab.run { lab.cluster.leader === reader }
+      #expect(try reviewLoss(in: lab, acceptingBefore: reviewLoss(in: lab).end).outcome == .accepted)
+      try lab.run { isHealthy(lab) }
+      #expect(try lab.cluster.nodes[voter].server?.log.read(from: start, maximumBytes: 1).first?.baseOffset == start)
     }
   }
 

@@ -6,6 +6,7 @@ import ReplicaInterface
 import ReplicatedState
 import Replication
 import SimulatorCore
+import Synchronization
 import Testing
 
 @testable import NodeSimulation
@@ -13,6 +14,8 @@ import Testing
 /// Simulated nodes with their work on files, and with no faults but those that a test causes.
 final class RetentionLab {
   struct Timeout: Error { let line: Int }
+
+  private final class Outcome<Value: Sendable>: Sendable { let value = Mutex<Result<Value, any Error>?>(nil) }
 
   let scheduler = Scheduler(seed: 1)
   let cluster: Cluster
@@ -88,6 +91,20 @@ final class RetentionLab {
     _ = try leader()
     let (server, files) = try #require(services.network.leader)
     return server.process.loop.enter { body(files) }
+  }
+
+  /// Runs a task in the leader's process.
+  func perform<Value: Sendable>(_ body: @escaping @Sendable (NodeFiles) async throws -> Value) throws -> Value {
+    _ = try leader()
+    let (server, files) = try #require(services.network.leader)
+    let result = Outcome<Value>()
+    _ = server.process.spawn {
+      let outcome: Result<Value, any Error>
+      do { outcome = .success(try await body(files)) } catch { outcome = .failure(error) }
+      result.value.withLock { $0 = outcome }
+    }
+    try run { result.value.withLock { $0 != nil } }
+    return try #require(result.value.withLock { $0 }).get()
   }
 
   /// Returns when an administrator would get the answer.

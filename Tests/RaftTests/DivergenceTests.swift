@@ -102,14 +102,14 @@ struct DivergenceTests {
     #expect(transcript == [] && !cluster["b"].hasDiverged)
   }
 
-  @Test("only a leader whose term is not over contradicts a voter, which then stands for no election")
+  @Test("only a leader whose term is not over contradicts a voter, which can still be elected")
   func contradictedVoter() throws {
     var core = TestCluster(voters: ["a", "b", "c"])["b"]
     _ = core.step(.contradicted(in: Term(0)), at: core.now)
     try #require(core.canCampaign && !core.hasDiverged)
     _ = core.step(.contradicted(in: Term(3)), at: core.now)
     core.becomeFollower(term: Term(4), leader: nil)
-    #expect(core.hasDiverged && !core.canCampaign)
+    #expect(core.hasDiverged && core.canCampaign)
   }
 
   @Test("a sole voter whose log was cut reports its learner, which keeps its records")

@@ -31,8 +31,9 @@ package enum Completeness: Hashable, Sendable {
   /// - Parameter isCurrent: `state` has every entry that was committed when the segments began at `front`.
   package init(_ front: LogFront, by state: DerivedState, isCurrent: Bool) {
     let needed = max(state.topics.neededFrom, LogIndex(1))
+    let hasOnlyLog = front.precedesTopics || state.topics.isUnused
     // Cluster version 1 moves the start by offsets alone, and each member has its own borders between segments.
-    if front.index <= needed || (front.precedesTopics && front.offset <= state.retainedFrom) {
+    if front.index <= needed || (hasOnlyLog && front.offset <= state.retainedFrom) {
       self = .whole
     } else {
       self = isCurrent ? .lost(needed..<front.index) : .awaitsEntries

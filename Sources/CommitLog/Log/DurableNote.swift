@@ -61,16 +61,18 @@ extension LogState {
   }
 }
 
-/// Up to where a log on a full disk is known to be committed: the first bytes of its reserve.
+/// Up to where a log is known to be committed: the first bytes of its reserve.
 ///
-/// Who starts anew hears that from a leader that has committed something new, and on full disks there may be none: not before
-/// something is removed, of what is committed.
+/// A node that starts hears that only from a leader that has committed something new, and on full disks there may be none.
 struct CommitNote: Hashable, Sendable {
   let index: LogIndex
 
   static let bytes = 16
   /// "PLN" and the format version.
-  private static let magic: UInt32 = 0x01_4E_4C_50
+  private static let magic: UInt32 = 0x02_4E_4C_50
+  /// Release 0.5.0 wrote the same note on full disks only, and must not find a reader's: until the next commit, it would
+  /// serve records that retention has deleted.
+  private static let formerMagic: UInt32 = 0x01_4E_4C_50
 
   func encoded(seed: UInt32) -> ByteBuffer {
     var buffer = ByteBuffer()
@@ -86,7 +88,9 @@ struct CommitNote: Hashable, Sendable {
   /// nil when there is none, or one that a crash tore: then nothing is known.
   init?(_ source: ByteBuffer, seed: UInt32) {
     guard source.readableBytes == Self.bytes,
-      Checksummed.check(source, magic: Self.magic, minimumBytes: Self.bytes, seed: seed) == nil,
+      [Self.magic, Self.formerMagic].contains(where: {
+        Checksummed.check(source, magic: $0, minimumBytes: Self.bytes, seed: seed) == nil
+      }),
       let index = source.getInteger(at: source.readerIndex + 8, endianness: .little, as: UInt64.self)
     else { return nil }
     self.init(index: LogIndex(index))

@@ -13,10 +13,9 @@ package struct DiskSpace: Hashable, Sendable {
 
   /// One merge writes up to four segments' worth, and producers fill another before the leader looks again.
   private static let requiredSegments: UInt64 = 5
-  /// While nothing needs merging, a quorum only has to take the leader's last records and the entry that deletes.
-  private static let requiredSegmentsWithoutMerges: UInt64 = 2
-  /// A limit in bytes may then be nearly as large as the disk, so no more than a sixteenth stays free.
-  private static let requiredShareWithoutMerges: UInt64 = 16
+  /// While nothing needs merging, a quorum only has to take the leader's last records and the entry that deletes. Half a
+  /// segment leaves enough for retention on a disk that has only two segments more than its limit in bytes.
+  private static let requiredShareOfSegment: UInt64 = 2
   /// However small the segments are, a merge needs ``overheadBytes``.
   private static let leastRequiredBytes: UInt64 = 8 << 20
   /// A small disk keeps no more than a quarter free.
@@ -46,9 +45,9 @@ package struct DiskSpace: Hashable, Sendable {
   package var requiredBytes: UInt64 {
     let wanted =
       needsMerges
-      ? Self.requiredSegments * segmentBytes
-      : min(Self.requiredSegmentsWithoutMerges * segmentBytes, totalBytes / Self.requiredShareWithoutMerges)
-    return min(max(wanted, Self.leastRequiredBytes), totalBytes / Self.requiredShare)
+      ? max(Self.requiredSegments * segmentBytes, Self.leastRequiredBytes)
+      : max(segmentBytes / Self.requiredShareOfSegment, Self.leastFreeBytes)
+    return min(wanted, totalBytes / Self.requiredShare)
   }
 
   package var pressure: Pressure {

@@ -61,8 +61,6 @@ extension RaftCore {
   var canCampaign: Bool {
     // Without space for a first entry no term could be used.
     guard space.takesEntries, lostThrough == nil, let newest = configurations.newest else { return false }
-    // Its log may look more up to date than the others', but they could not follow it.
-    if hasDiverged { return false }
     if isStopping || stallWatch.isStalled, newest.configuration.voters != [peer] { return false }
     if newest.configuration.isVoter(peer) { return true }
     // Who is on its way out may be the only one with the entry that says so, and the others cannot win against its log
@@ -215,6 +213,7 @@ extension RaftCore {
   private mutating func becomeLeader() {
     role = .leader
     leader = peer
+    contradictedTerm = nil
     let first = log.end.nextIndex
     leadership = Leadership(firstIndex: first, at: now.instant, settings: settings)
     updateFollowers()

@@ -53,6 +53,11 @@ extension RaftCore {
 
   package var leads: Bool { role == .leader }
 
+  /// Returns the first entry that the follower lacks for which this fetch was made.
+  package func nextIndex(awaiting fetch: FetchID) -> LogIndex? {
+    leadership?.followers.first { $0.fetch == fetch }?.next
+  }
+
   /// Whether this node leads, and is not handing leadership over.
   package var takesProposals: Bool { role == .leader && transfer == nil }
 

@@ -84,7 +84,7 @@ package struct MemberReport: Sendable {
   /// A human-readable description of its current work.
   package var activity = ""
 
-  /// It has only the index, unless the member ``tellsFront``.
+  /// Unless the member ``tellsFront``, its offset counts as 0: up to 0.5.0, members deleted records of `log` by themselves.
   package var front: LogFront? {
     firstSegment.map {
       LogFront(index: $0.lowerBound, offset: firstOffset ?? Offset(0), precedesTopics: precedesTopics)

@@ -226,7 +226,7 @@ package final class ArchiveDriver: Sendable {
         check = now + checkInterval
         try await reporting(.checks) { try await archiver.check(before: end, now: view.now) }
       }
-      try await reporting(.bases) { try await archiver.uploadBase(view.committed, now: view.now) }
+      try await reporting(.bases) { try await uploadBase(by: archiver, view, now: view.now) }
       // A time from a clock that was ahead says nothing.
       let erasedBefore = view.status.retention.note.erasedBefore.flatMap { $0 <= view.now.believable ? $0 : nil }
       archiver.noteErased(before: erasedBefore, asOf: view.committed)
@@ -260,8 +260,13 @@ package final class ArchiveDriver: Sendable {
     }
     while try await !archiver.uploadEntries(before: end, asOf: time) {}
     guard !archiver.progress.isWhole else { return }
-    try await archiver.uploadBase(view.committed, now: time)
+    try await uploadBase(by: archiver, view, now: time)
     _ = try await archiver.uploadEntries(before: end, asOf: time)
+  }
+
+  /// A base that begins after a loss would let the older ones expire, which have the last copy.
+  private func uploadBase(by archiver: Archiver, _ view: Replica.FileView, now: Timestamp) async throws {
+    if view.completeness == .whole { try await archiver.uploadBase(view.committed, now: now) }
   }
 
   // MARK: Status

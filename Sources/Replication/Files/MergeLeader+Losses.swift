@@ -12,7 +12,9 @@ extension MergeLeader.Observation {
   /// The members that have some of those entries.
   package var holders: [Peer] {
     guard let own = ownLoss else { return [] }
-    return members.members.map(\.peer).filter { reports[$0]?.front.map { $0.index < own.upperBound } ?? false }
+    return members.members.map(\.peer).filter { member in
+      reports[member]?.firstSegment.map { !$0.isEmpty && $0.lowerBound < own.upperBound } ?? false
+    }
   }
 
   /// The members that have not said where their segments begin.
@@ -51,10 +53,7 @@ extension MergeLeader.Observation {
   }
 
   private func loss(of member: Peer) -> Range<LogIndex>? {
-    guard let report = reports[member], var front = report.front else { return nil }
-    // Up to 0.5.0 a member tells only its first entry, and deletes records of `log` by itself.
-    if !report.tellsFront { front.precedesTopics = committed.state.topics.isUnused }
-    return Completeness(front, by: committed.state, isCurrent: true).lostEntries
+    reports[member]?.front.flatMap { Completeness($0, by: committed.state, isCurrent: true).lostEntries }
   }
 
   /// Returns the member's first entry, if a merge would begin before it.

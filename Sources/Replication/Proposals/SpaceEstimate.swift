@@ -16,9 +16,13 @@ package struct SpaceEstimate {
   package mutating func proposed(bytes: Int) { proposedBytes += UInt64(bytes) }
 
   /// - Parameter includedBytes: of ``proposedBytes``, those that were on the disks when the members were asked.
-  package mutating func reported(_ space: DiskSpace?, includedBytes: UInt64) { known = space.map { ($0, includedBytes) } }
+  package mutating func reported(_ space: DiskSpace?, includedBytes: UInt64) {
+    known = space.map { ($0, includedBytes) }
+  }
 
-  package mutating func roleChanged(isLeader: Bool) { reported(isLeader ? ownSpace : nil, includedBytes: proposedBytes) }
+  package mutating func roleChanged(isLeader: Bool) {
+    reported(isLeader ? ownSpace : nil, includedBytes: proposedBytes)
+  }
 
   /// The remaining disk space, if it must stay free and producers are to be refused.
   package var shortage: DiskSpace? {

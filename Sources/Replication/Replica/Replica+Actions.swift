@@ -135,8 +135,14 @@ extension Replica {
   }
 
   private func fetchSnapshot(_ id: FetchID) {
+    let next = state.ask { $0.nextIndex(awaiting: id) }
     environment.runBlocking { [log] in
       let (start, derived) = try log.startState()
+      // A snapshot replaces the follower's log, which may be the last copy of what this one has lost.
+      let lost = Completeness(try log.front(), by: log.derivedState, isCurrent: true).lostEntries
+      if let lost, let next, lost.lowerBound < next {
+        throw LogError.elsewhere(why: "its oldest segments are missing, and the follower may have their last copy")
+      }
       return Snapshot(start: start, derived)
     }.assumeIsolated().whenComplete { result in
       if case .failure(let error) = result {

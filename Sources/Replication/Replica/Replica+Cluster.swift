@@ -73,10 +73,12 @@ extension Replica: ClusterControl {
         : "replace it if another voter has them"
     }
     let stop = "Retention and merges wait meanwhile"
+    let otherwise =
+      "If it is too far behind for that, stop it, keep its directory, and run 'logctl cluster accept-loss'"
     if let learner = files.holders.first(where: { state.cluster.members?.isVoter($0) == false }) {
-      return "run 'logctl cluster promote \(learner.id)', because that member has them. \(stop)"
+      return "run 'logctl cluster promote \(learner.id)', because that member has them. \(otherwise). \(stop)"
     }
-    guard files.holders.isEmpty else { return "wait until \(files.holders.names) can lead. \(stop)" }
+    guard files.holders.isEmpty else { return "wait until \(files.holders.names) can lead. \(otherwise). \(stop)" }
     let others = files.silentMembers.isEmpty ? "" : "start \(files.silentMembers.names), which may have them, "
     return "\(others)restore a backup, or give them up with 'logctl cluster accept-loss'. \(stop)"
   }
@@ -244,8 +246,10 @@ extension Replica: ClusterControl {
     if state.readers.hasDiverged { return .diverged("\(Self.divergence): \(Self.divergenceRemedy)") }
     guard state.cluster.role.leader != nil else { return .noLeader }
     if state.disk.isStalled, !state.isLeader { return .diskStalled }
+    // Up to 0.5.0, full members deleted segments of `log` by themselves, and an upgrade must get past those members.
+    let lost = state.views.proposed.topics?.isUnused == true ? nil : lostSegments
     // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
-    if let lack = state.files.damage ?? lostSegments ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
+    if let lack = state.files.damage ?? lost ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
     if let missing = state.readers.missing { return .behind(missing: missing, why: state.disk.cause) }
     if state.files.completeness == .awaitsEntries, !state.isLeader { return .unconfirmed }
     if awaitsFirstFiles { return .lacksFiles("it has yet to fetch the merged files") }

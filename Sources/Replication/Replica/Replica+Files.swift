@@ -42,6 +42,7 @@ extension Replica {
     /// See ``SpaceEstimate/proposedBytes``.
     var proposedBytes: UInt64
     var needsFewerRuns: Bool
+    var completeness: Completeness
 
     var committedBytes: UInt64 { proposedBytes - min(proposedBytes, UInt64(status.raft.uncommittedBytes)) }
     var leads: Bool { status.raft.role.role == .leader && status.raft.hasCommittedInTerm }
@@ -55,7 +56,8 @@ extension Replica {
         FileView(
           committed: CommittedState($0, end: state.views.end), status: nodeStatus, now: environment.time,
           members: state.clocks.members,
-          proposedBytes: state.files.space.proposedBytes, needsFewerRuns: stateBudget?.needsFewerRuns == true)
+          proposedBytes: state.files.space.proposedBytes, needsFewerRuns: stateBudget?.needsFewerRuns == true,
+          completeness: state.files.completeness)
       }
     }.get()
   }
@@ -174,7 +176,9 @@ extension Replica {
     case .promote where isHoldUntold(members), .demote where isHoldUntold(members): return .changeInProgress
     case .remove(let id) where members[id]?.role == .voter && isHoldUntold(members): return .changeInProgress
     case .promote(let id):
-      return members[id].map { $0.role == .learner && !isCopy($0.peer) } == true ? .lacksFiles(id) : nil
+      guard let member = members[id], member.role == .learner else { return nil }
+      // Only as a leader can it give back what the voters have lost, even if it has lost a part too.
+      return isCopy(member.peer) || state.files.holders.contains(member.peer) ? nil : .lacksFiles(id)
     case .remove(let id), .demote(let id):
       let others = members.voters.filter { $0.id != id }
       // A learner matters only if it is known to have what the voters lack.

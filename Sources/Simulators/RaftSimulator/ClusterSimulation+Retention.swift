@@ -57,7 +57,7 @@ extension ClusterSimulation {
 
   private func proposeRetention(on leader: SimulatedNode, _ disks: SmallDisks) throws(Violation) {
     // The server removes whole segments, which also keeps these entries from filling the disk.
-    guard isDue(disks), leader.storage.byteCount > disks.keptBytes + disks.segmentBytes,
+    guard isDue(disks), leader.storage.byteCount > disks.keptBytes + disks.unitBytes,
       case let start = leader.storage.start(keeping: disks.keptBytes), start > leader.retainedFrom
     else { return }
     let time = leader.clock.moment(at: now).time

@@ -2,11 +2,13 @@ import CommitLog
 
 /// The space on one node's small disk.
 struct SmallDisk {
-  /// One simulated byte stands for so many real ones, which makes a segment about as large as the server's default.
+  /// One simulated byte stands for so many real ones, which keeps the server's least sizes out of play.
   static let scale = 128 << 10
 
-  /// The log shares a volume of this size with other data, so two segments' worth must stay free.
-  private static let segmentsPerVolume = 32
+  /// Half of such a segment must stay free, which is several batches, as on a server.
+  private static let unitsPerSegment = 4
+  /// The log shares a volume of this size with other data.
+  private static let unitsPerVolume = 32
 
   private let capacity: Int
   private let plan: SmallDisks
@@ -27,8 +29,8 @@ struct SmallDisk {
   func space(beside logBytes: Int) -> DiskSpace {
     DiskSpace(
       freeBytes: Self.real(max(0, capacity - foreignBytes - logBytes)),
-      totalBytes: Self.real(Self.segmentsPerVolume * plan.segmentBytes), segmentBytes: Self.real(plan.segmentBytes),
-      needsMerges: false)
+      totalBytes: Self.real(Self.unitsPerVolume * plan.unitBytes),
+      segmentBytes: Self.real(Self.unitsPerSegment * plan.unitBytes), needsMerges: false)
   }
 
   /// Takes the reserve unless the disk is short.

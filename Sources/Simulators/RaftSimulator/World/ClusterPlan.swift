@@ -65,7 +65,7 @@ package struct ClusterPlan: Sendable {
     // A log that has space again has it for what a leader sends at once; and no disk is full of what is not committed.
     if let smallDisks {
       settings.maximumMessageBytes = min(settings.maximumMessageBytes, SmallDisks.returningBytes)
-      settings.maximumUncommittedBytes = min(settings.maximumUncommittedBytes, smallDisks.segmentBytes)
+      settings.maximumUncommittedBytes = min(settings.maximumUncommittedBytes, smallDisks.unitBytes)
     }
     self.settings = settings
     network = Self.drawNetwork(&dice)

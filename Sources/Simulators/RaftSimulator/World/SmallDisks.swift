@@ -4,8 +4,8 @@ import SimulatorCore
 struct SmallDisks: Sendable {
   /// The bytes of batches that each has space for. Entries without records have space besides, which a log keeps for them.
   let capacities: [Int]
-  /// The server's rules on disk space count in segments. The simulated logs have none.
-  let segmentBytes: Int
+  /// The simulated logs have no segments, so retention and the other sizes count in these units.
+  let unitBytes: Int
   /// The time after healing from which records expire; nil: they do from the beginning.
   private(set) var retentionDelay: UInt64?
 
@@ -15,12 +15,12 @@ struct SmallDisks: Sendable {
   private static let margin = UInt64.seconds(5)
   /// The disk space that must be free before a log takes records again: more than a batch of the simulated clients.
   static let returningBytes = 300
-  private static let segmentsPerDisk = 10
+  private static let unitsPerDisk = 10
 
   /// The number of bytes that retention keeps.
-  var keptBytes: Int { 2 * segmentBytes }
+  var keptBytes: Int { 2 * unitBytes }
   /// Another process keeps no more for good. Any more, and retention could not free enough for producers.
-  var mostForeignBytes: Int { 4 * segmentBytes }
+  var mostForeignBytes: Int { 4 * unitBytes }
 
   /// Draws small disks for some runs; nil for the others. It uses a seed of its own, so that the rest of the plan is
   /// the same with or without them.
@@ -29,7 +29,7 @@ struct SmallDisks: Sendable {
     guard dice.chance(perMille: 125) else { return nil }
     let capacity = dice.within(4000...7000)
     capacities = (0..<slots).map { _ in capacity + dice.below(300) }
-    segmentBytes = capacity / Self.segmentsPerDisk
+    unitBytes = capacity / Self.unitsPerDisk
     retentionDelay = dice.chance(perMille: 500) ? nil : Self.longestSilence + Self.margin
   }
 
