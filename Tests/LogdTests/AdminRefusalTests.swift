@@ -93,7 +93,7 @@ import Testing
   @Test("every reason of a core has been seen")
   func complete() {
     let others: Set<AdminReason> = [
-      .wrongCluster, .invalidField, .noCluster, .hasLeader, .logMoved, .noSpace, .versionRefused, .held,
+      .wrongCluster, .invalidField, .noCluster, .hasLeader, .logMoved, .noSpace, .versionRefused, .held, .copiesExist,
     ]
     #expect(Set(Self.cases.map(\.reason)).union(others) == Set(AdminReason.allCases))
   }

@@ -46,7 +46,7 @@ package struct DiskSpace: Hashable, Sendable {
     let wanted =
       needsMerges
       ? max(Self.requiredSegments * segmentBytes, Self.leastRequiredBytes)
-      : max(segmentBytes / Self.requiredShareOfSegment, Self.leastFreeBytes)
+      : segmentBytes / Self.requiredShareOfSegment
     return min(wanted, totalBytes / Self.requiredShare)
   }
 
