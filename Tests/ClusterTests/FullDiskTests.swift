@@ -63,7 +63,7 @@ struct FullDiskTests {
       let result = try await produce(
         2 * Self.diskBytes / Self.recordBytes, at: node.rpcAddress, timeout: "\(age + 60)")
       #expect(result.status == 0, "\(result.errors)")
-      hasBeenFull = node.child.errors.contains("the log has disk space again")
+      hasBeenFull = node.child.errors.contains("producers are accepted again")
       #expect(try await node.stop() == 0)
     }
     #expect(hasBeenFull)

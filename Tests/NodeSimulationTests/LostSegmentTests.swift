@@ -141,8 +141,8 @@ struct LostSegmentTests {
       try lab.change(.promote(NodeID(reader.name))).get()
       try lab.run { lab.cluster.leader === reader }
       #expect(try reviewLoss(in: lab, acceptingBefore: reviewLoss(in: lab).end).outcome == .accepted)
-      try lab.run { isHealthy(lab) }
-      #expect(try lab.cluster.nodes[voter].server?.log.read(from: start, maximumBytes: 1).first?.baseOffset == start)
+      let log = try #require(lab.cluster.nodes[voter].server?.log)
+      try lab.run { isHealthy(lab) && (try? log.read(from: start, maximumBytes: 1))?.first?.baseOffset == start }
     }
   }
 
