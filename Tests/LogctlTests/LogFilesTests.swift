@@ -78,6 +78,18 @@ struct LogFilesTests {
     #expect(try Log(directory: path).flushedEnd.nextOffset == Offset(3))
   }
 
+  @Test("a salvage prints the records behind damage, also from the folder that a cut leaves")
+  func salvaged() async throws {
+    try damage("first")
+    let expected = [(1, "second"), (2, "third"), (3, "fourth")].map {
+      #"{"offset":\#($0),"partition":0,"topic":"log","value":"\#($1)"}"# + "\n"
+    }
+    let before = try await logctl("dump", "--salvage", path)
+    #expect(before.status == 0 && before.output == expected.joined())
+    #expect(try await logctl("repair", "--discard-from-damage", path).status == 0)
+    #expect(try await logctl("dump", "--salvage", path + "/damaged-1").output == expected.joined())
+  }
+
   @Test("a repair waits for nobody: a log in use is refused, a directory without a log too")
   func refused() async throws {
     let log = try Log(directory: path)

@@ -22,6 +22,10 @@ package struct FileOwnership {
     owner = DirectoryOwner(of: path)
   }
 
+  static func isOfServer(_ name: String) -> Bool {
+    name.first?.isNumber == true && suffixes.contains(where: name.hasSuffix) || fixedNames.contains(name)
+  }
+
   /// Root has made the log, so the server may run as root in another user's directory.
   private var isRoots: Bool {
     [LogMetadata.name, DirectoryLock.name].allSatisfy { DirectoryOwner.isRoots(directory.path(of: $0)) }
@@ -32,9 +36,7 @@ package struct FileOwnership {
   private func unusableFiles() throws(LogError) -> [LogFinding] {
     guard let owner, directory.has(LogMetadata.name) || directory.has(VoteFile.name) else { return [] }
     return try directory.names().filter { name in
-      let isNumbered = name.first?.isNumber == true && Self.suffixes.contains(where: name.hasSuffix)
-      return (isNumbered || Self.fixedNames.contains(name))
-        && !owner.canUse(directory.path(of: name), writes: !name.hasSuffix(MergedFile.suffix))
+      Self.isOfServer(name) && !owner.canUse(directory.path(of: name), writes: !name.hasSuffix(MergedFile.suffix))
     }.map {
       LogFinding(
         kind: .repairable, file: directory.path(of: $0), position: FilePosition(0),

@@ -116,6 +116,10 @@ package struct LogInspector: Sendable {
       try report(segment)
     }
     if !isDamaged, let refusal = try repeatedRefusalOfStart() { try report(SegmentReport(refusal)) }
+    // The server rebuilds an index that is damaged, but waits for one that the system does not let it open.
+    for name in try directory.names() where FileOwnership.isOfServer(name) {
+      _ = try LogError.unlessDamaged { () throws(LogError) in try directory.open(name, .reading) }
+    }
   }
 
   /// Beside a running server, a store may vanish or grow while it is read. That does not happen twice at one place.

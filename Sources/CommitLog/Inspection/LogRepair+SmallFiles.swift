@@ -49,8 +49,8 @@ extension LogRepair {
     }
 
     var advice: String {
-      "If you have it, or older segments, put them back; a backup has its tables too. Otherwise repeat with "
-        + "--discard-from-damage, which loses \(loss)"
+      "If you have it, or older segments, put them back; a backup has its tables too. "
+        + "\(LogRepair.recoveryAdvice). Otherwise repeat with --discard-from-damage, which loses \(loss)"
     }
 
     var findingWithAdvice: LogFinding {
@@ -137,10 +137,12 @@ extension LogRepair {
   private func refusalWithoutSegments() throws(LogError) -> LogError {
     let otherwise =
       try newestSoundHead() == nil
-      ? "replace this member, or restore a backup"
+      ? "restore a backup"
       : "--discard-from-damage gives up their entries, and keeps the records of the merged files"
     return .damaged(
-      file: directory.path, position: FilePosition(0), what: "\(FoundLog.missingSegments). Otherwise \(otherwise)")
+      file: directory.path, position: FilePosition(0),
+      what: "\(FoundLog.missingSegments), or replace this member if there are other voters. \(Self.recoveryAdvice). "
+        + "Otherwise \(otherwise)")
   }
 
   /// Gives a log that has lost all stores an empty one, from the copy of a head. The rest is like any shortened log.

@@ -16,6 +16,11 @@ package struct LogRepair {
   /// Returns the names of the members that the node would go on without, because the cut makes it forget them.
   package typealias ForgottenMembers = (MemberEvidence) -> [String]
 
+  /// A sole voter that is emptied or cut gets nothing back from a reading member, which cannot lead by itself.
+  package static let recoveryAdvice =
+    "If this is the only voter and a reading member has them, stop it, run 'logctl cluster recover' at that member, "
+    + "and replace this node"
+
   let inspector: LogInspector
   private let lock: DirectoryLock
   private let fileSystem: any FileSystem
@@ -272,7 +277,11 @@ package struct LogRepair {
       affected = all.dropFirst(reports.count - 1)
       if try storeToCut(affected, at: damage) == nil { staying.removeLast() } else { limit = damage.position }
     }
-    guard let last = staying.last else { throw refusal("nothing before the damage can be kept") }
+    guard let last = staying.last else {
+      let first = Store.name(all[0])
+      let advice = ". To keep the later segments, move \(first) out of the directory, and repeat"
+      throw refusal("nothing before the damage can be kept\(all.count > 1 ? advice : "")")
+    }
     let store = try openStore(last)
     let kept = try inspector.replay(store, to: limit ?? FilePosition(reports[staying.count - 1].bytes))
     let log = CommittedState(kept.derived, end: kept.end)

@@ -12,10 +12,16 @@ struct LogDumpCommand: ParsableCommand {
       one line per record: its value as text, or in base64 if it is not text; and one per change of a queue. It \
       changes nothing and takes no lock. It reads the segments, and not the merged files that have older records.
 
+      --salvage prints the records of all topics instead, as JSON for 'logctl produce --input json'. It reads the \
+      merged files too, skips what fails its checksum, and also works on a folder 'damaged-N'. Its output includes \
+      records that were deleted, aborted or never committed, and may have a record twice. A line lacks the topic or \
+      the offset if damage has made that unknown.
+
       Examples:
         logctl log dump /var/lib/proglog
         logctl log dump /var/lib/proglog --from 100 --limit 5 --records
         logctl log dump /var/lib/proglog --format json | jq .codec
+        logctl log dump /var/lib/proglog --salvage > records.json
       """)
 
   @Argument(help: ArgumentHelp("The data directory of the server.", valueName: "directory"))
@@ -30,6 +36,9 @@ struct LogDumpCommand: ParsableCommand {
   @Flag(help: "Print the records too.")
   var records = false
 
+  @Flag(help: "Print every record that is still sound, as JSON.")
+  var salvage = false
+
   enum Format: String, CaseIterable, ExpressibleByArgument {
     case text
     case json
@@ -43,13 +52,27 @@ struct LogDumpCommand: ParsableCommand {
 
   func validate() throws {
     if let limit, limit < 1 { throw ValidationError("--limit must be 1 or more, not \(limit)") }
+    if salvage, from > 0 || limit != nil { throw ValidationError("--salvage takes neither --from nor --limit") }
+  }
+
+  private func printSoundRecords() throws {
+    var output = Output(isLive: false)
+    try RecordSalvage(directory: directory, fileSystem: LogCommand.fileSystem).forEachBatch { batch in
+      guard let records = try? SalvagedRecord.all(in: batch) else {
+        return Terminal.complain("a batch is left out, because its records cannot be decoded")
+      }
+      for record in records { try output.write(try JSONText.line(record)) }
+    }
+    try output.flush()
   }
 
   func run() throws {
+    if salvage { return try withLogErrors(printSoundRecords) }
     try withLogErrors {
       let inspector = try LogInspector(directory: directory, fileSystem: LogCommand.fileSystem)
       if try !inspector.mergedFileNames().isEmpty {
-        Terminal.complain("older records are in merged files, and are not printed: read them from a running server")
+        Terminal.complain(
+          "older records are in merged files, and are not printed: read them from a running server, or add --salvage")
       }
       var output = Output(isLive: false)
       var left = limit ?? .max

@@ -15,12 +15,13 @@ struct LogRepairCommand: ParsableCommand {
     abstract: "Repairs the log files of a stopped server.",
     discussion: """
       Rebuilds indexes and checkpoints from the records, and completes an interrupted truncation; no record that \
-      should stay is lost. Damaged records cannot be repaired: in a cluster, remove the directory and let the server \
-      fetch the log from its peers. Only if there is no other copy, use --discard-from-damage: it cuts the log at the \
-      first damage and keeps everything from there on in a directory 'damaged-N' beside it. Older records that \
-      were merged after that point are copied, so the disk needs space for both. Of a damaged merged file, it \
-      gives up only the damaged blocks, and in the topic log all records before them. It refuses a cut after \
-      which the server would lead alone, without members that have joined since the damage.
+      should stay is lost. Damaged records cannot be repaired: if the cluster has other voters, replace this member. \
+      Otherwise save the sound records with 'logctl log dump --salvage'. Only if there is no other copy, use \
+      --discard-from-damage: it cuts the log at the first damage and keeps everything from there on in a \
+      directory 'damaged-N' beside it. Older records that were merged after that point are copied, so the disk needs \
+      space for both. Of a damaged merged file, it gives up only the damaged blocks, and in the topic log all records \
+      before them. It refuses a cut after which the server would lead alone, without members that have joined since \
+      the damage.
 
       On a cluster's only voter, it also rebuilds the files meta and vote. With --discard-from-damage it rebuilds a \
       lost first .state file, which loses tables such as the groups' offsets. It gives files that the directory's \
@@ -63,8 +64,10 @@ struct LogRepairCommand: ParsableCommand {
         isGood = false
         try output.write(
           line: """
-            Nothing was cut. In a cluster, remove the directory and let the server fetch the log from its peers; \
-            without another copy, --discard-from-damage keeps what is before the damage.
+            Nothing was cut. In a cluster, start the server, which repairs what it can from the other members. If \
+            that fails, replace this member if there are other voters. Otherwise save the sound records with \
+            'logctl log dump --salvage'. \(LogRepair.recoveryAdvice). Without another copy, --discard-from-damage \
+            keeps what is before the damage.
             """)
       } else if let unfinished = outcome.unfinished {
         isGood = false
@@ -75,8 +78,9 @@ struct LogRepairCommand: ParsableCommand {
         try output.write(
           line: """
             A repair cannot mend merged files. In a cluster, the server fetches them from its peers; otherwise copy \
-            them from a backup's folder 'files'. Meanwhile it serves all other records. On a single node without \
-            tiering, --discard-from-damage gives up the damaged records, and in the topic log all before them.
+            them from a backup's folder 'files'. Meanwhile it serves all other records. Without another copy, save \
+            the sound records with 'logctl log dump --salvage'. On a single node without tiering, \
+            --discard-from-damage then gives up the damaged records, and in the topic log all before them.
             """)
       } else if let aside = outcome.keptAside {
         try output.write(line: "the sound records were copied; the old merged files are in \(aside)")

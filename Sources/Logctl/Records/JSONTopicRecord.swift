@@ -51,6 +51,11 @@ struct JSONTopicRecord: Codable {
     case headers
   }
 
+  init(_ record: TopicRecord) {
+    self.record = record
+    self.place = nil
+  }
+
   init(_ record: ConsumedRecord) {
     self.record = record.record
     self.place = (record.topic, record.partition, record.offset)

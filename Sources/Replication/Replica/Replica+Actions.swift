@@ -68,8 +68,9 @@ extension Replica {
     + "'logctl log dump' prints it. Records are missing only if this node's disk has damaged or dropped its last write"
 
   static let lossRemedy =
-    "check the disk. The node gets them back from a leader and cannot lead until then; if no other member has them, "
-    + "stop it and accept the loss with 'logctl log repair --discard-from-damage'"
+    "check the disk. The node gets them back from a leader and cannot lead until then. "
+    + "\(LogRepair.recoveryAdvice). If no other member has them, stop it and accept the loss with "
+    + "'logctl log repair --discard-from-damage'"
 
   /// The space that a full disk must regain before this node takes part again: a batch of the default size, plus the
   /// file system's overhead.

@@ -70,7 +70,7 @@ extension Replica: ClusterControl {
     guard state.isLeader else {
       return lastKnownVersion.has(.topics)
         ? "wait for the leader to merge them, which needs a voter that has them and no hold"
-        : "replace it if another voter has them"
+        : "remove it from the cluster and replace it, if another voter has them"
     }
     let stop = "Retention and merges wait meanwhile"
     let otherwise =

@@ -12,7 +12,8 @@ extension Replica {
 
   static let divergenceRemedy =
     "the leader's log was cut or put back, and this node may have the last copy of those records. Copy its data "
-    + "directory, and then replace the node: see docs/operating/disks.md"
+    + "directory, from which 'logctl log dump --salvage' prints them, and then replace the node: "
+    + "see docs/operating/disks.md"
 
   /// Has a leader's history precede `message` on its connection.
   func tellHistory(before message: Message) {
