@@ -1,68 +1,65 @@
-import ArgumentParser
-import CommitLog
-import Synchronization
-
-@testable import Logctl
-@testable import NodeSimulation
-
-/// One run of `logctl log`, with its real parser and its real output.
-struct ToolRun {
-  let succeeded: Bool
-  let output: String
-
-  /// - Parameter words: those after `logctl log`, without the directory.
-  init(_ words: [String], on directory: inout DataDirectory) {
-    let sink = Sink()
-    succeeded = directory.change { disk in
-      LogCommand.$fileSystem.withValue(disk) {
-        Terminal.$capture.withValue({ bytes in sink.bytes.withLock { $0 += bytes } }) {
-          (try? Self.run(words + [Node.directory])) != nil
-        }
-      }
-    }
-    output = String(decoding: sink.bytes.withLock { $0 }, as: UTF8.self)
-    if Cell.isReplayed { print("$ logctl log \(words.joined(separator: " "))\n\(output)succeeded: \(succeeded)") }
-  }
-
-  private final class Sink: Sendable { let bytes = Mutex<[UInt8]>([]) }
-
-  private static func run(_ words: [String]) throws {
-    let arguments = Array(words.dropFirst())
-    switch words[0] {
-    case "verify": try LogVerifyCommand.parse(arguments).verify(Node.directory)
-    case "repair": try LogRepairCommand.parse(arguments).run()
-    case "dump": try LogDumpCommand.parse(arguments).run()
-    default: throw ValidationError("there is no command \(words[0]) for a directory")
-    }
-  }
-}
-
 /// A step that a message tells an administrator to take.
 enum Advice: Hashable {
-  /// The words after `logctl log`.
+  /// `logctl log`, with these words and the directory.
   case tool([String])
+  /// Start the node as it is.
+  case start
   /// Start the node with an empty directory.
   case replace
+  /// `logctl cluster remove`, and then the same. One of two voters needs this order.
+  case removeAndReplace
+  /// Take a file out of the directory, and repeat the command that has said so.
+  case moveAway(file: String)
+  /// `logctl cluster recover` at the reading member, after which the node is replaced.
+  case recoverAtReader
+  /// `logctl cluster promote`.
+  case promote(member: String)
+  /// `logctl cluster accept-loss`.
+  case acceptLoss
 
-  /// Returns the steps in the order in which the text has them, without those whose stated condition is false.
+  static let repair = Advice.tool(["repair"])
+  static let discard = Advice.tool(["repair", "--discard-from-damage"])
+  static let salvage = Advice.tool(["dump", "--salvage"])
+
+  /// Returns the steps in the order in which the node's text has them, without those whose stated condition is false.
   ///
   /// Advice to put files back or to restore a backup is left out, because this administrator has neither.
-  static func steps(in text: String, hasOtherMembers: Bool) -> [Advice] {
-    var steps: [(position: String.Index, advice: Advice)] = []
-    for match in text.matches(of: /'logctl log ((?:repair|dump)[^']*)'/) {
-      steps.append((match.range.lowerBound, .tool(match.1.split(separator: " ").map(String.init))))
-    }
-    let discard = Advice.tool(["repair", "--discard-from-damage"])
+  static func steps(in text: String, of node: Int, in site: Site) -> [Advice] {
+    let isAlone = site.directories.count == 1
+    let hasOtherVoters = site.voters > 1 || node >= site.voters
+    let hasOnlyReader = !isAlone && !hasOtherVoters
     let phrases: [(words: String, holds: Bool, advice: Advice)] = [
-      ("restore this replica from another", hasOtherMembers, .replace),
-      ("In a cluster, remove the directory", hasOtherMembers, .replace),
+      ("In a cluster, start the server", !isAlone, .start),
+      ("The server starts without it", !isAlone, .start),
+      ("Replace this member, or, if it is the only voter", hasOtherVoters, .replace),
+      ("replace this member if there are other voters", hasOtherVoters, .replace),
+      ("Replace this member: remove it", true, .replace),
+      ("Replace this member, or restore a backup", true, .replace),
       ("Replace this node", true, .replace),
-      ("then replace the node", true, .replace),
-      ("without another copy, --discard-from-damage", !hasOtherMembers, discard),
-      ("On a single node without tiering, --discard-from-damage", !hasOtherMembers, discard),
+      ("remove it from the cluster and replace it", hasOtherVoters, .removeAndReplace),
+      ("and then replace the node", true, .replace),
+      ("if it is the only voter, run 'logctl log repair'", !hasOtherVoters, .repair),
+      ("if none can, restore a backup, or stop the node and run 'logctl log repair'", true, .repair),
+      ("without any, stop it and run 'logctl log repair'", isAlone, .repair),
+      ("'logctl log dump --salvage'", true, .salvage),
+      ("run 'logctl cluster recover' at that member, and replace this node", hasOnlyReader, .recoverAtReader),
+      ("Without another copy, --discard-from-damage", isAlone, .discard),
+      ("On a single node without tiering, --discard-from-damage", isAlone, .discard),
+      ("Otherwise repeat with --discard-from-damage", true, .discard),
+      ("Otherwise --discard-from-damage", true, .discard),
+      ("accept the loss with 'logctl log repair --discard-from-damage'", isAlone, .discard),
+      ("finish it with 'logctl log repair --discard-from-damage'", true, .discard),
+      ("start the server and run 'logctl cluster accept-loss'", true, .acceptLoss),
+      ("give them up with 'logctl cluster accept-loss'", true, .acceptLoss),
     ]
-    for phrase in phrases where phrase.holds {
-      if let range = text.firstRange(of: phrase.words) { steps.append((range.lowerBound, phrase.advice)) }
+    var steps: [(position: String.Index, advice: Advice)] = phrases.filter(\.holds).compactMap { phrase in
+      text.firstRange(of: phrase.words).map { ($0.lowerBound, phrase.advice) }
+    }
+    if let match = text.firstMatch(of: /run 'logctl cluster promote ([^']+)'/) {
+      steps.append((match.range.lowerBound, .promote(member: String(match.1))))
+    }
+    if let match = text.firstMatch(of: /move (\S+) out of the directory/) {
+      steps.append((match.range.lowerBound, .moveAway(file: String(match.1))))
     }
     return steps.sorted { $0.position < $1.position }.map(\.advice)
   }

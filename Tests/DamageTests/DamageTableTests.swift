@@ -1,63 +1,77 @@
+import Archive
+import ArgumentParser
+import CommitLog
 import Foundation
-import LogFormat
-import SimulatorCore
+import TestSupport
 import Testing
+
+@testable import Logctl
 
 /// Every kind of file against every harm; see docs/internals/testing.md.
 struct DamageTableTests {
-  @Test(arguments: Scene.Members.allCases, Scene.Contents.allCases)
-  func `Every harm to every file keeps the four properties`(members: Scene.Members, contents: Scene.Contents) throws {
-    let label = "\(members.rawValue), \(contents.rawValue)"
-    if let replayed = Cell.replayed, replayed.contains(":"), !replayed.hasPrefix(label) { return }
-    let began = ContinuousClock.now
-    let scene = try Scene(members, contents, version: .released)
-    print("SCENE \(label) \(ContinuousClock.now - began) \(scene.site.directories[members.victim].files.map { "\($0.key.drop { $0 == "0" }) \($0.value.count)" }.sorted())")
-    for var cell in try cells(of: scene) where Cell.replayed.map({ cell.name.contains($0) }) ?? true {
-      if let skip = ProcessInfo.processInfo.environment["SKIP"], cell.name.contains(try Regex(skip)) { continue }
-      let began = ContinuousClock.now
-      let violations = try cell.check()
-      print("CELL \(cell.name) \(Int((ContinuousClock.now - began) / .milliseconds(1)))")
-      for violation in violations { print("FAIL \(cell.name) => \(violation)") }
-      fflush(nil)
+  private static let root = URL(filePath: #filePath).appending(path: "../../..").standardized
+
+  private func text(of path: String) throws -> String {
+    try String(contentsOf: Self.root.appending(path: path), encoding: .utf8)
+  }
+
+  @Test(.serialized, arguments: Scene.Members.allCases, Scene.Contents.allCases)
+  func `Every harm to every file keeps the properties`(members: Scene.Members, contents: Scene.Contents) throws {
+    let scene = try Scene(members, contents)
+    let files = scene.site.directories[members.victim].files.keys
+    for row in Row.all where row.isHarmed(in: scene) {
+      #expect(files.contains(where: row.matches), "the scene has no \(row.name) to harm")
+    }
+    for harm in Harm.all(in: scene) {
+      let name = "\(members.rawValue), \(contents.rawValue): \(harm.name)"
+      guard Rerun.includes(name) else { continue }
+      Rerun.show("==== \(name)")
+      var cell = try Cell(harm, in: scene)
+      try cell.check()
+      let stated = Set(Limit.allCases.flatMap { $0.violations(in: cell) })
+      let faults =
+        cell.violations.filter { !stated.contains($0.key) }.map { "\($0.key): \($0.value)" }
+        + stated.subtracting(cell.violations.keys).map { "a stated limit is not reached: \($0)" }
+      guard !faults.isEmpty else { continue }
+      let lines = [name] + faults.sorted() + ["Replay it with \(Rerun.command(for: name))"]
+      Issue.record("\(lines.joined(separator: "\n"))")
     }
   }
 
-  private func cells(of scene: Scene) throws -> [Cell] {
-    let original = scene.site.directories[scene.members.victim]
-    let files = original.files
-    for file in files.keys {
-      #expect(Row.all.contains { $0.matches(file) }, "\(file) is a new kind of file: add a row for it")
+  @Test func `The rows are the files that the manual lists`() throws {
+    let page = try text(of: "docs/internals/formats.md")
+    let section = try #require(page.components(separatedBy: "\n## ").first { $0.hasPrefix("Data directory") })
+    let listings = section.split(separator: "\n").compactMap { line in
+      line.hasPrefix("|") ? line.split(separator: "|").first : line.hasPrefix("- ") ? line : nil
     }
-    var cells = [Cell("no harm", in: scene, harm: { _ in }, undo: { _ in })]
-    for row in Row.all where row.scenes.contains(scene.contents) {
-      for (label, file) in row.choose(among: files.keys) {
-        let sound = files[file] ?? []
-        for harm in Harm.allCases {
-          guard let content = harm.content(of: file, row, in: scene, sound: sound) else { continue }
-          let cell = try Cell("\(label) \(harm.rawValue)", in: scene, isUnreadable: harm == .unreadable) {
-            if harm == .unreadable { $0.change { $0.forbid(DataDirectory.path(of: file)) } } else { try $0.set(file, to: content) }
-          } undo: {
-            if harm == .unreadable { $0.change { $0.permitAll() } } else { try $0.set(file, to: sound) }
-          }
-          cells.append(cell)
-        }
-      }
+    let quoted = listings.flatMap { $0.matches(of: /`([^`]+)`/) }.map { String($0.1) }
+    // The others are commands.
+    let names = quoted.filter { !$0.contains(" ") }
+    #expect(Set(names).symmetricDifference(Row.all.map(\.name)).isEmpty)
+  }
+
+  @Test func `A row without a scene names a test that exists`() throws {
+    for row in Row.all where row.scenes.isEmpty {
+      let test = try #require(row.otherTest)
+      let exists = try text(of: "Tests/\(test.file)").contains(test.name)
+      #expect(exists, "\(row.name) needs another test, because \(test.reason)")
     }
-    guard scene.contents == .log || scene.contents == .topics else { return cells }
-    let oldest = files.keys.filter { $0.hasSuffix(".store") }.sorted().prefix(2)
-    cells.append(
-      try Cell("two oldest stores removed", in: scene) {
-        for file in oldest { try $0.set(file, to: nil) }
-      } undo: {
-        for file in oldest { try $0.set(file, to: files[file]) }
-      })
-    // The new entries end before the forgotten ones, with them, or after them.
-    for writes in [1, Scene.recordsSinceCopy, 3 * Scene.recordsSinceCopy] {
-      let what = "directory replaced by an older copy, then \(writes) written"
-      var cell = Cell(what, in: scene, harm: { $0 = scene.coldCopy }, undo: { $0 = original })
-      cell.writes = writes
-      cells.append(cell)
+  }
+
+  @Test(arguments: Limit.allCases) func `The manual states each limit`(limit: Limit) throws {
+    let isStated = try text(of: "docs/operating/disks.md").contains(limit.sentence)
+    #expect(isStated, "\(limit.sentence)")
+  }
+
+  @Test func `A restore that has not finished fails the verification`() throws {
+    let directory = try TemporaryDirectory()
+    try Log(directory: directory.path).close()
+    let discard: @Sendable ([UInt8]) -> Void = { _ in }
+    try Terminal.$capture.withValue(discard) {
+      let command = try LogVerifyCommand.parse([directory.path])
+      try command.verify(directory.path)
+      try Data().write(to: URL(filePath: directory.path).appending(path: Restore.markerName))
+      #expect(throws: (any Error).self) { try command.verify(directory.path) }
     }
-    return cells
   }
 }

@@ -22,11 +22,14 @@ final class Run {
   let scheduler: Scheduler
   let cluster: Cluster
   let services: FileServices
-  private let transcript = Transcript(prints: Cell.isReplayed)
+  private let transcript: Transcript
   private var site: Site
+  /// The errors that consumers have got.
+  private(set) var errors: Set<String> = []
 
-  init(_ site: Site) {
+  init(_ site: Site, prints: Bool = Rerun.isOn) {
     self.site = site
+    transcript = Transcript(prints: prints)
     scheduler = Scheduler(seed: site.runs)
     var dice = Dice(seed: 1)
     var settings = NodeSettings(&dice)
@@ -185,7 +188,7 @@ final class Run {
   /// Writes a record that must stay. Returns false if it is not acknowledged.
   @discardableResult
   func write(to partition: PartitionNumber, bytes: Int) -> Bool {
-    let number = site.acknowledged.values.reduce(0) { $0 + $1.count }
+    let number = site.recordCount
     let value = "<record \(number) " + String(repeating: ".", count: bytes) + ">"
     guard let offset = produce(value, to: partition, at: Timestamp(milliseconds: Int64(number))) else { return false }
     site.acknowledged[Site.Place(partition: partition, offset: offset), default: []].append(value)
@@ -206,10 +209,12 @@ final class Run {
   func served(by node: Node) -> [Site.Place: String] {
     guard let server = node.server, !server.process.loop.enter({ server.replica.freshness.isLost }) else { return [:] }
     return collect { place in
-      try ask(server) {
+      let answer = ask(server) {
         server.replica.batches(of: place.partition, from: place.offset, maximumBytes: 1 << 20).assumeIsolated()
           .whenComplete($0)
-      }?.get() ?? []
+      }
+      if case .failure(let error)? = answer { errors.insert("\(error)") }
+      return try answer?.get() ?? []
     }
   }
 
@@ -242,6 +247,7 @@ final class Run {
       let step = ask(server) {
         server.replica.nextStep(of: search, in: last.partition).assumeIsolated().whenComplete($0)
       }
+      if case .failure(let error)? = step { errors.insert("\(error)") }
       switch try? step?.get() {
       case nil, .finished?: return false
       case .askAgain?: continue

@@ -34,6 +34,8 @@ struct Site: Sendable {
   var age = TimeAmount.zero
   /// Each run has a seed of its own, so that a new directory gets a new identity.
   var runs: UInt64 = 0
+
+  var recordCount: Int { acknowledged.values.reduce(0) { $0 + $1.count } }
 }
 
 /// The data directory of a stopped node.
@@ -55,6 +57,30 @@ struct DataDirectory: Sendable {
       pending += ((try? disk.names(inDirectory: Self.path(of: name))) ?? []).map { "\(name)/\($0)" }
     }
     return files
+  }
+
+  /// A record's value, and the bytes before it, among which is the header of its batch.
+  struct StoredRecord: Hashable {
+    /// The first value of a batch of the topic log begins here. A topic's batch has a shorter header.
+    static let headerBytes = 91
+
+    let header: ArraySlice<UInt8>
+    let value: String
+  }
+
+  /// The records in all files, found without the product's decoders.
+  var storedRecords: Set<StoredRecord> {
+    var records: Set<StoredRecord> = []
+    for bytes in files.values {
+      var start = 0
+      for position in bytes.indices {
+        if bytes[position] == UInt8(ascii: "<") { start = position }
+        guard bytes[position] == UInt8(ascii: ">") else { continue }
+        let value = String(decoding: bytes[start...position], as: UTF8.self)
+        records.insert(StoredRecord(header: bytes[..<start].suffix(StoredRecord.headerBytes), value: value))
+      }
+    }
+    return records
   }
 
   static func path(of name: String) -> String { "\(Node.directory)/\(name)" }

@@ -18,7 +18,7 @@ struct Start {
   private(set) var refusal: String?
   /// Each node's problem in `logctl cluster status`, followed by the lines of its log that say what to do.
   private(set) var messages: [String] = []
-  /// The victim's log.
+  /// The victim's log, and the errors that its consumers have got.
   private(set) var log: [String] = []
   /// The records that each node serves, and those that it has.
   private(set) var served: [[Site.Place: String]] = []
@@ -52,7 +52,7 @@ struct Start {
     }
     run.startAll()
     settle(run, wanted: wanted, skips: Self.skips)
-    log = run.lines(of: run.nodes[victim])
+    log = run.lines(of: run.nodes[victim]) + run.errors
     messages = run.nodes.map { node in
       let remedies = run.lines(of: node).filter { $0.contains("what_to_do=") || $0.contains("logctl") }
       return ([run.refusal(of: node), node.nodeStatus?.problem].compactMap(\.self) + remedies).joined(separator: "\n")
