@@ -112,7 +112,9 @@ package final class ClusterSimulation {
           storage: isMember ? MemoryStorage(first: first) : MemoryStorage()))
     }
     for node in nodes {
-      node.smallDisk = plan.smallDisks.map { SmallDisk($0, slot: node.slot) }
+      node.smallDisk = plan.smallDisks.map {
+        SmallDisk(capacity: $0.capacities[node.slot], unitBytes: $0.unitBytes, mostForeignBytes: $0.mostForeignBytes)
+      }
       try start(node)
     }
     for client in plan.clients {

@@ -11,15 +11,19 @@ struct SmallDisk {
   private static let unitsPerVolume = 32
 
   private let capacity: Int
-  private let plan: SmallDisks
+  /// The size in which the plan counts.
+  private let unitBytes: Int
+  /// Another process keeps no more for good.
+  private let mostForeignBytes: Int
   /// Another process has taken these.
   private var foreignBytes = 0
   /// See `MergeReserve`.
   private var reserveBytes = 0
 
-  init(_ plan: SmallDisks, slot: Int) {
-    capacity = plan.capacities[slot]
-    self.plan = plan
+  init(capacity: Int, unitBytes: Int, mostForeignBytes: Int) {
+    self.capacity = capacity
+    self.unitBytes = unitBytes
+    self.mostForeignBytes = mostForeignBytes
   }
 
   /// The bytes that records can take, which excludes the reserve.
@@ -29,8 +33,8 @@ struct SmallDisk {
   func space(beside logBytes: Int) -> DiskSpace {
     DiskSpace(
       freeBytes: Self.real(max(0, capacity - foreignBytes - logBytes)),
-      totalBytes: Self.real(Self.unitsPerVolume * plan.unitBytes),
-      segmentBytes: Self.real(Self.unitsPerSegment * plan.unitBytes), needsMerges: false)
+      totalBytes: Self.real(Self.unitsPerVolume * unitBytes),
+      segmentBytes: Self.real(Self.unitsPerSegment * unitBytes), needsMerges: false)
   }
 
   /// Takes the reserve unless the disk is short.
@@ -45,7 +49,7 @@ struct SmallDisk {
   mutating func fill(beside logBytes: Int) { foreignBytes += freeBytes(beside: logBytes) }
 
   /// That process gives back what it may not keep for good.
-  mutating func endFilling() { foreignBytes = min(foreignBytes, plan.mostForeignBytes) }
+  mutating func endFilling() { foreignBytes = min(foreignBytes, mostForeignBytes) }
 
   private static func real(_ bytes: Int) -> UInt64 { UInt64(bytes * scale) }
 }
