@@ -102,6 +102,7 @@ struct RetentionCoverageTests {
         "Each run begins with it": "Bootstrap CreateAcls",
         "It only changes which requests are refused": "DeleteAcls SetUser DeleteUser SetQuotas SetLimits OverrideFile",
         "The simulated cluster of Raft covers learners": "DemoteMember",
+        "It needs lost files, which LostSegmentTests and the table of harms have": "AcceptLoss",
         "A mirrored topic follows its source, which MirrorSimulationTests checks": """
         DeclareTopic CopyBatches CopyOffsets CopyQueueStarts PromoteTopics ReportMirror
         """,
