@@ -224,7 +224,9 @@ struct Progress: Sendable {
   }
 
   /// Starts probing. The entries in flight may be lost, or waiting for a slow disk: the answer tells.
-  mutating func probe() { becomeProbe(next: match.following) }
+  ///
+  /// A follower that has acknowledged nothing to this leader need not be empty, so only its answer moves `next` back.
+  mutating func probe() { becomeProbe(next: match.rawValue == 0 ? next : match.following) }
 
   private mutating func becomeProbe(next: LogIndex) {
     mode = .probe(retryAt: nil)

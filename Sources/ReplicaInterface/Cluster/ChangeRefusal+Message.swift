@@ -28,7 +28,8 @@ extension ChangeRefusal {
       "\(id) lacks \(missing) log entries, or does not answer, and as a voter it would delay every write; try again "
         + "when it has caught up"
     case .lacksFiles(let id):
-      "\(id) does not have all merged files yet, or has a damaged or missing segment; 'logctl log status' shows which"
+      "\(id) does not have all merged files yet, or has a damaged or missing segment; 'logctl log status' shows which. "
+        + "Until then it cannot vote, and a member that may have the last copy cannot leave"
     case .noQuorum(let active, let needed):
       "after this change only \(active) \(active == 1 ? "voter" : "voters") would answer, but a quorum needs "
         + "\(needed): nothing could be committed, not even undoing the change; start the other voters first"

@@ -181,10 +181,8 @@ extension Replica {
       return isCopy(member.peer) || state.files.holders.contains(member.peer) ? nil : .lacksFiles(id)
     case .remove(let id), .demote(let id):
       let others = members.voters.filter { $0.id != id }
-      // A learner matters only if it is known to have what the voters lack.
-      guard let member = members[id], member.role == .voter || state.files.holders.contains(member.peer) else {
-        return nil
-      }
+      // Any learner may have what this leader has lost, also one that does not answer.
+      guard members[id]?.role == .voter || state.files.completeness != .whole, members[id] != nil else { return nil }
       return others.contains(where: isProvenCopy) ? nil : others.first.map { .lacksFiles($0.id) }
     case .addLearner, .setAddress: return nil
     }

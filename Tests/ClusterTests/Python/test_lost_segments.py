@@ -1,20 +1,23 @@
 """A sole voter whose oldest segments somebody has deleted."""
 
+import json
+
 from cluster import eventually
-from kafka_support import logctl
 from test_mishaps import SMALL_SEGMENTS, Case
 
 RECORDS = 1040
 
 
 class LostSegments(Case):
-    def lose_segments(self, voter):
-        """Writes several segments of the topic log, and deletes the voter's first two."""
+    def write(self, numbers, *nodes):
         records = self.folder / "records"
-        records.write_text("".join(f"{number} {'x' * 300}\n" for number in range(RECORDS)))
-        logctl("produce", "--quiet", "--max-batch-bytes=8000", f"--file={records}")
-        for node in self.nodes:
-            eventually("it has the records", lambda node=node: node.metric("proglog_log_end_offset") == RECORDS)
+        records.write_text("".join(f"{number} {'x' * 300}\n" for number in numbers))
+        self.ask(nodes[0], "produce", "--quiet", "--max-batch-bytes=8000", f"--file={records}").check_returncode()
+        for node in nodes:
+            eventually("it has the records", lambda node=node: node.metric("proglog_log_end_offset") == numbers.stop)
+
+    def lose_segments(self, voter):
+        """Deletes the first two, which have about 400 records."""
         voter.stop()
         for store in sorted((self.folder / voter.name).glob("*.store"))[:2]:
             for file in store.parent.glob(f"{store.stem}.*"):
@@ -34,6 +37,7 @@ class LostSegments(Case):
 
     def test_a_reader_keeps_the_last_copy_and_gives_it_back(self):
         voter, reader = self.add("a", *SMALL_SEGMENTS), self.add("r", "--reader", *SMALL_SEGMENTS)
+        self.write(range(RECORDS), voter, reader)
         self.lose_segments(voter)
         self.await_problem(voter, "logctl cluster promote r")
         self.assertNotEqual(self.ask(voter, "cluster", "remove", "r").returncode, 0)
@@ -44,8 +48,26 @@ class LostSegments(Case):
         self.await_health(voter)
         self.assertEqual(self.numbers(voter), list(range(RECORDS)))
 
+    def test_a_reader_that_was_down_is_neither_removed_nor_overwritten(self):
+        voter, reader = self.add("a", *SMALL_SEGMENTS), self.add("r", "--reader", *SMALL_SEGMENTS)
+        early = 100
+        self.write(range(early), voter, reader)
+        reader.stop()
+        self.write(range(early, RECORDS), voter)
+        self.lose_segments(voter)
+        self.await_problem(voter, "start r, which may have them")
+        self.assertNotEqual(self.ask(voter, "cluster", "remove", "r").returncode, 0)
+
+        reader.start()
+        voter.await_output("the follower may have their last copy")
+        self.await_problem(voter, "too far behind")
+        reader.stop()
+        kept = self.attempt("log", "dump", "--salvage", self.folder / reader.name).stdout.splitlines()
+        self.assertEqual([json.loads(line)["offset"] for line in kept], list(range(early)))
+
     def test_an_accepted_loss_is_what_was_listed(self):
         voter = self.add("a", *SMALL_SEGMENTS)
+        self.write(range(RECORDS), voter)
         self.lose_segments(voter)
         self.await_problem(voter, "logctl cluster accept-loss")
         lost = voter.metric("proglog_log_lost_entries")
