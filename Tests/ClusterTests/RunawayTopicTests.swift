@@ -7,7 +7,8 @@ import Testing
   .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), .serialized,
   .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
 struct RunawayTopicTests {
-  private static let arguments = ["--max-store-bytes", "2MiB", "--retention-interval", "200ms"]
+  private static let segmentBytes = 2 << 20
+  private static let arguments = ["--max-store-bytes", "\(segmentBytes)", "--retention-interval", "200ms"]
   /// 10 MiB of it must stay free.
   private static let diskBytes = 44 << 20
   private static let recordsInMebibyte = 32
@@ -86,7 +87,9 @@ struct RunawayTopicTests {
       try await produce(mebibytes: 13, to: "runaway", cluster)
       for (node, disk) in zip(cluster.nodes, disks) {
         try await eventually("\(node.name) has a reserve") {
-          FileManager.default.fileExists(atPath: "\(node.dataDirectory)/merge-reserve.new") ? () : nil
+          // A cluster has a smaller one until it has a topic.
+          let attributes = try? FileManager.default.attributesOfItem(atPath: "\(node.dataDirectory)/merge-reserve.new")
+          return attributes?[.size] as? Int ?? 0 > Self.segmentBytes ? () : nil
         }
         try disk.fill(leaving: 0)
       }
