@@ -14,12 +14,12 @@ import Testing
     #expect([384, 383, 256, 255].map { space(free: $0, of: 1024).pressure } == [.ample, .low, .low, .short])
   }
 
-  @Test func `Without merges half a segment stays free, of which the reserve is two thirds`() {
+  @Test func `Without merges a third of a segment stays free, of which the reserve is two thirds`() {
     let spaces = ([10_000, 1024, 64, 24] as [UInt64]).map {
       DiskSpace(freeBytes: $0 << 20, totalBytes: $0 << 20, segmentBytes: 64 << 20, needsMerges: false)
     }
-    #expect(spaces.map { $0.requiredBytes >> 20 } == [32, 32, 16, 6])
-    #expect(spaces.map { $0.reserveBytes(largestFileBytes: 0, preallocationBytes: 0) >> 20 } == [21, 21, 10, 4])
+    #expect(spaces.map { $0.requiredBytes >> 20 } == [21, 21, 16, 6])
+    #expect(spaces.map { $0.reserveBytes(largestFileBytes: 0, preallocationBytes: 0) >> 20 } == [14, 14, 10, 4])
   }
 
   /// The manual asks for the limit, two segments and 4 MiB. The log must pass its limit before retention deletes.
@@ -27,7 +27,9 @@ import Testing
   func `A disk of the manual's size admits producers until the log is over its limit`(mebibytes: UInt64) {
     let segment = mebibytes << 20
     let spare = 2 * segment + (4 << 20)
-    let taken = min(UInt64(Log.Configuration().preallocationBytes), segment) + (2 << 20)
+    // A follower with other borders keeps a segment more than its leader.
+    let log = Log.Configuration()
+    let taken = segment + min(UInt64(log.preallocationBytes), segment) + UInt64(log.reserveBytes)
     let space = DiskSpace(
       freeBytes: spare - taken, totalBytes: 64 * segment + spare, segmentBytes: segment, needsMerges: false)
     #expect(space.admits(.producer))

@@ -13,9 +13,9 @@ package struct DiskSpace: Hashable, Sendable {
 
   /// One merge writes up to four segments' worth, and producers fill another before the leader looks again.
   private static let requiredSegments: UInt64 = 5
-  /// While nothing needs merging, a quorum only has to take the leader's last records and the entry that deletes. Half a
-  /// segment leaves enough for retention on a disk that has only two segments more than its limit in bytes.
-  private static let requiredShareOfSegment: UInt64 = 2
+  /// While nothing needs merging, a quorum only has to take the leader's last records and the entry that deletes. With a
+  /// third of a segment, cluster version 1 still reaches its limit in bytes on a disk that has only two segments more.
+  private static let requiredShareOfSegment: UInt64 = 3
   /// However small the segments are, a merge needs ``overheadBytes``.
   private static let leastRequiredBytes: UInt64 = 8 << 20
   /// A small disk keeps no more than a quarter free.

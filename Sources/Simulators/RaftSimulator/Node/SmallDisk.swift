@@ -5,8 +5,8 @@ struct SmallDisk {
   /// One simulated byte stands for so many real ones, which keeps the server's least sizes out of play.
   static let scale = 128 << 10
 
-  /// Half of such a segment must stay free, which is several batches, as on a server.
-  private static let unitsPerSegment = 4
+  /// A third of such a segment must stay free, which is several batches, as on a server.
+  private static let unitsPerSegment = 6
   /// The log shares a volume of this size with other data.
   private static let unitsPerVolume = 32
 
