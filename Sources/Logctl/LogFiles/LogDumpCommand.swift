@@ -12,10 +12,10 @@ struct LogDumpCommand: ParsableCommand {
       one line per record: its value as text, or in base64 if it is not text; and one per change of a queue. It \
       changes nothing and takes no lock. It reads the segments, and not the merged files that have older records.
 
-      --salvage prints the records of all topics instead, as JSON for 'logctl produce --input json'. It reads the \
-      merged files too, skips what fails its checksum, and also works on a folder 'damaged-N'. Its output includes \
-      records that were deleted, aborted or never committed, and may have a record twice. A line lacks the topic or \
-      the offset if damage has made that unknown.
+      --salvage prints the records of all topics instead, as JSON for 'logctl produce --topic NAME --input json'. It \
+      reads the merged files too, skips what fails its checksum, and also works on a folder 'damaged-N'. Its output \
+      includes records that were deleted, aborted or never committed, and may have a record twice. A line lacks the \
+      topic or the offset if damage has made that unknown.
 
       Examples:
         logctl log dump /var/lib/proglog

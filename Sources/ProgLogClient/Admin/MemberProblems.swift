@@ -39,7 +39,7 @@ struct MemberProblems {
       return "\(self.name) answers, and takes none of the \(progress.lag) entries that it lacks: \(self.cause)"
     }
     if progress.lag > Self.maximumLag { return "\(self.name) lags: it lacks \(progress.lag) entries of the log" }
-    if !progress.isReplicating, self.own?.clusterVersion ?? 1 > 1, let problem = self.own?.problem {
+    if !progress.isReplicating, let problem = self.own?.problem {
       return "\(self.name) is not a full copy: \(problem)"
     }
     guard progress.isReplicating else { return "\(self.name) gets no entries: the leader looks for where to begin" }
