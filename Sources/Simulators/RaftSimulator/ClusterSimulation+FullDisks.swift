@@ -26,7 +26,11 @@ extension ClusterSimulation {
   /// can be committed then, not even a deletion. With an odd number of voters that are all up, the middle log has both quorums.
   var fullDisksLeaveNoQuorum: Bool {
     let electable = nodes.filter { candidate in
-      candidate.isRunning && candidate.configuration?.configuration.isVoter(candidate.peer) == true
+      // A voter that is leaving stands for election until that is committed.
+      let isVoter = [candidate.configuration, oracle.configuration].contains {
+        $0?.configuration.isVoter(candidate.peer) == true
+      }
+      return candidate.isRunning && isVoter
         && candidate.accepts(logOf: candidate) && hasQuorum(for: candidate) { $0.accepts(logOf: candidate) }
     }
     let followed = electable.filter { candidate in hasQuorum(for: candidate) { $0.hasSpace(forLogOf: candidate) } }
