@@ -120,8 +120,12 @@ extension RetentionModel {
     func hasOutlived(_ age: Duration, _ record: ModelRecord) -> Bool {
       isOverdue(age * 2, since: record.latest, topic.changedAt) && isOverdue(age, since: time.startedAt)
     }
+    // A finished job that was cut out before the topic became a compacted one replaces nothing.
+    func wasCutOut(_ later: ModelRecord) -> Bool {
+      !later.isPresent && later.removableSince.map { $0.trueTime < topic.changedAt.trueTime } == true
+    }
     if topic.rules.compacts, let key = record.content.key,
-      let newer = records(after: place).first(where: { $0.content.key == key }),
+      let newer = records(after: place).first(where: { $0.content.key == key && !wasCutOut($0) }),
       hasOutlived(topic.rules.minimumLag + topic.rules.maximumLag, newer)
     {
       return "compaction"
