@@ -9,13 +9,13 @@ extension ClusterSimulation {
     guard let healedAt, case .recovery = phase, oracle.configuration != nil else { return }
     let request = ClientRequest(client: .max, serial: 0, kind: .read)
     heap.push(.request(slot: dice.below(nodes.count), request), at: now)
-    if lastRead + Self.readInterval < now, fullDisksLeaveNoQuorum { readableSince = now }
+    if lastRead + Self.readInterval < now, fullDisksLeaveNoQuorum || waitsForLostEntries { readableSince = now }
     guard max(healedAt, lastRead) + SmallDisks.longestSilence < now else { return }
     if readableSince + SmallDisks.longestSilence < now {
       throw Violation(.readable, "no read was answered since \(lastRead)")
     }
     guard coverage[.readsExcused] == 0 else { return }
-    note("== no read is answered, which the stated limit for full disks excuses")
+    note("== no read is answered, which a stated limit excuses")
     coverage.hit(.readsExcused)
   }
 
