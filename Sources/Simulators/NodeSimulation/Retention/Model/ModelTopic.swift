@@ -117,6 +117,8 @@ struct ModelTopic {
   var partitions: [[ModelRecord]]
   var state = State.live
   var wasCompacted = false
+  /// The last change of its settings that switched compaction on.
+  var becameCompactedAt: Timeline.Point?
   /// Why a deleted topic may be purged.
   var grounds: Grounds?
   /// A redrive keeps its progress in a queue on this topic.

@@ -14,7 +14,9 @@ extension RetentionModel {
     let old = contents.topics[topic].rules
     contents.topics[topic].rules = TopicRules(old.written.applying(edits), after: old)
     contents.topics[topic].changedAt = time.now
-    if contents.topics[topic].rules.compacts { contents.topics[topic].wasCompacted = true }
+    guard contents.topics[topic].rules.compacts, !old.compacts else { return }
+    contents.topics[topic].wasCompacted = true
+    contents.topics[topic].becameCompactedAt = time.now
   }
 
   @discardableResult
@@ -122,7 +124,10 @@ extension RetentionModel {
     }
     // A finished job that was cut out before the topic became a compacted one replaces nothing.
     func wasCutOut(_ later: ModelRecord) -> Bool {
-      !later.isPresent && later.removableSince.map { $0.trueTime < topic.changedAt.trueTime } == true
+      guard !later.isPresent, let removable = later.removableSince, let change = topic.becameCompactedAt else {
+        return false
+      }
+      return removable.trueTime < change.trueTime
     }
     if topic.rules.compacts, let key = record.content.key,
       let newer = records(after: place).first(where: { $0.content.key == key && !wasCutOut($0) }),
