@@ -128,6 +128,23 @@ struct LostSegmentTests {
     }
   }
 
+  @Test func `A loss is reported when the voter that keeps the last copy is needed for a quorum`() throws {
+    try RetentionLab(.newest).use { lab in
+      let leader = try lab.leader()
+      let others = lab.cluster.nodes.filter { $0 !== leader }
+      try writeLog(in: lab)
+      lab.cluster.end(others[0], .kill)
+      try writeLog(in: lab)
+      try removeOldestSegments(of: [leader.host], in: lab)
+      lab.cluster.end(others[1], .kill)
+      try lab.run { lab.status(of: leader)?.problem?.contains("oldest segments are missing") == true }
+      #expect(others[0].server?.log.startOffset == Offset(0))
+
+      lab.cluster.start(others[1])
+      try lab.run { isHealthy(lab) }
+    }
+  }
+
   @Test func `A reader that has only a part of the lost records can be promoted`() throws {
     try RetentionLab(.newest, nodes: 2).use { lab in
       let reader = try lab.follower()

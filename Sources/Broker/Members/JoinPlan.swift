@@ -106,7 +106,7 @@ package enum JoinWait: Equatable, CustomStringConvertible {
     case .transfer(let target): "leadership is being handed to \(target.map { "\($0)" } ?? "another node")"
     case .log(let missing):
       "it lacks \(missing) log entries, or does not answer the leader; a learner becomes a voter once it has nearly all"
-    case .files(let id): "\(id) does not have all merged files yet"
+    case .files(let id): "\(id) does not have all merged files yet, or has lost segments: see 'logctl cluster status'"
     case .nameInUse(let member):
       "another node named \(member.peer.id) is a member and answers (at \(member.address), incarnation "
         + "\(member.peer.incarnation.hexadecimal)); give one of them another --node-name"

@@ -142,6 +142,8 @@ extension Replica {
       // A snapshot replaces the follower's log, which may be the last copy of what this one has lost.
       let lost = Completeness(try log.front(), by: log.derivedState, isCurrent: true).lostEntries
       if let lost, let next, lost.lowerBound < next {
+        // Without that follower there may be no quorum, which the usual check of the log waits for.
+        self.updateFiles { if $0.completeness == .awaitsEntries { $0.completeness = .lost(lost) } }
         throw LogError.elsewhere(why: "its oldest segments are missing, and the follower may have their last copy")
       }
       return Snapshot(start: start, derived)
