@@ -26,6 +26,11 @@ extension RetentionSimulationTests {
     }
   }
 
+  /// In this seed, a topic is deleted during a hold, and the machine then sleeps for eight days.
+  @Test func `A deleted topic that a sleep and a hold keep is reported`() throws {
+    #expect(throws: Never.self) { try RetentionRun.run(seed: 267_766_456_767_600) }
+  }
+
   @Test func `With the settings that the manual gives, a sleeping machine meets the deadline`() throws {
     try script { run in
       try run.stop(for: .zero, clockError: .zero) {

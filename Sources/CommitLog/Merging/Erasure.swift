@@ -174,9 +174,11 @@ package struct Erasure: Sendable {
   /// Why removed records may be on a disk after their deadline. The same text for as long as the cause lasts.
   package func problem(isHeld: Bool, ages: Ages) -> String? {
     guard let schedule else { return nil }
-    if !isHeld, let oldestDeleted, ages.calendarAge(of: oldestDeleted.time) > schedule.diskDeadline,
+    let hold = "the hold keeps removed records on the disks: 'logctl cluster resume' ends it"
+    if let oldestDeleted, ages.calendarAge(of: oldestDeleted.time) > schedule.diskDeadline,
       ages.age(of: oldestDeleted.time) < schedule.undeleteWindow
     {
+      if isHeld { return hold }
       return "deleted topic \(oldestDeleted.name) can still come back, because a sleep or a step of the clock does not "
         + "count toward its purge: 'logctl log merge' erases it"
     }
@@ -186,7 +188,7 @@ package struct Erasure: Sendable {
         + "or remove it and wipe its disk"
     }
     return isHeld
-      ? "the hold keeps removed records on the disks: 'logctl cluster resume' ends it"
+      ? hold
       : obstacle
         ?? "merges have not yet taken removed records off the disks: check the free space in 'logctl log status', or raise "
         + "--merge-rate"
