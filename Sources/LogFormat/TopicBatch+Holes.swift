@@ -18,17 +18,16 @@ extension TopicBatch {
   /// Whether some of its offsets have no record.
   package var hasHoles: Bool { span > count }
 
-  /// For a batch without records, a commit marker at its last offset; nil for any other. No producer has the marker's ID, so it
-  /// ends no transaction.
-  ///
-  /// librdkafka moves a consumer's position over a marker, but not over an empty batch. A program that reads until its position is
-  /// the end offset would wait for ever once compaction has removed a partition's last marker or tombstone.
-  package var markerForEmptyBatch: TopicBatch? {
-    guard count == 0 else { return nil }
+  /// Returns a commit marker at `offset`, in a batch that ends where this one does, or as near to it as a batch can reach. No producer
+  /// has the marker's ID, so it ends no transaction.
+  package func replacedByMarker(at offset: Offset) -> TopicBatch {
     let marker = TransactionMarker(producer: ProducerEpoch(id: 0, epoch: 0), commits: true)
+    let span = min(nextOffset.rawValue - offset.rawValue, Self.maximumSpan)
     var bytes = TopicBatch(marker, timestamp: Timestamp(milliseconds: 0)).buffer.slice()
-    bytes.setInteger(nextOffset.rawValue - 1, at: TopicBatchLayout.baseOffset)
+    bytes.setInteger(offset.rawValue, at: TopicBatchLayout.baseOffset)
     bytes.setInteger(leaderEpoch, at: TopicBatchLayout.leaderEpoch)
+    bytes.setInteger(Int32(span - 1), at: TopicBatchLayout.lastOffsetDelta)
+    Self.seal(&bytes)
     return TopicBatch(wellFormed: bytes)
   }
 

@@ -62,6 +62,23 @@ import Testing
     #expect(plan.isOverdue(after: .milliseconds(elapsed), maximumWait: .milliseconds(wait)) == isOverdue)
   }
 
+  @Test func `Gaps are passed until a batch has a size, even by a request that does not wait`() {
+    var plan = plan(2, maximum: 1, answersAtOnce: true)
+    for offset in 1...3 as ClosedRange<UInt64> {
+      #expect(plan.next { _, _ in true } == .read(partition: 0, maximumBytes: 1))
+      plan.add([("gap", 0, Offset(offset))])
+    }
+    plan.add([("records", 100, Offset(4))])
+    #expect(plan.next { _, _ in true } == .answer)
+    #expect(plan.partitions.map(\.batches) == [["records"], []])
+  }
+
+  @Test func `A gap at the end waits for records, and only its last batch is kept`() {
+    var plan = plan(1)
+    #expect(World(sizes: [[0, 0, 0]]).run(&plan) == .wait([0]))
+    #expect(plan.partitions.map(\.batches) == [["0:2"]])
+  }
+
   @Test func `One batch is given however small the limits are, and only one`() {
     let world = World(sizes: [[], [5000, 1], [1]])
     var plan = plan(3, each: 1, maximum: 1)

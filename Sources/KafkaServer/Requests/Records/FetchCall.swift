@@ -108,6 +108,8 @@ final class FetchCall {
     }
   }
 
+  private var gaps: FetchGaps { FetchGaps(version: call.header.version) }
+
   private var isWide: Bool { max(sources.count, request.topics.count) > Self.partitionsPerStep }
 
   private func later(_ step: @escaping () -> Void) {
@@ -306,7 +308,7 @@ final class FetchCall {
   }
 
   private func add(_ batches: [StoredRecords]) {
-    plan.add(batches.map { ($0, $0.byteCount, $0.nextOffset) })
+    plan.add(batches.map { ($0, gaps.bytes(of: $0), $0.nextOffset) })
   }
 
   private func readAhead() {
@@ -557,12 +559,8 @@ final class FetchCall {
     let partition = plan.partitions[index]
     if request.readsCommitted { result.abortedTransactions = partition.batches.abortedTransactions }
     guard !partition.batches.isEmpty else { return result }
-    var batches = partition.batches.compactMap(\.batchOfTopic?.buffer)
-    // librdkafka needs the marker, and asks in version 11 or later. Simpler clients of older versions might show it as a record.
-    if call.header.version >= 11, let marker = partition.batches.last?.batchOfTopic?.markerForEmptyBatch {
-      batches[batches.count - 1] = marker.buffer
-    }
-    result.records = RecordBytes(converted[index].map { [$0] } ?? batches)
+    result.records = RecordBytes(
+      converted[index].map { [$0] } ?? gaps.batches(for: partition.batches, from: sources[index].offset))
     return result
   }
 

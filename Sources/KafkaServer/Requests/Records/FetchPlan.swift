@@ -23,6 +23,8 @@ struct FetchPlan<Batch> {
     var isPostponed = false
     var batches: [Batch] = []
     var bytes = 0
+    /// The last batch has no size, and stays only until another follows.
+    fileprivate var endsInGap = false
 
     init(from offset: Offset, maximumBytes: Int) {
       next = offset
@@ -92,7 +94,8 @@ struct FetchPlan<Batch> {
     bytes > 0 && elapsed >= max(maximumWait, Self.leastReadingTime)
   }
 
-  /// Takes what was read for the last step, as far as the limits allow.
+  /// Takes what was read for the last step, as far as the limits allow. A partition keeps its turn while it has only gaps, which have
+  /// no size.
   mutating func add(_ read: [(batch: Batch, bytes: Int, next: Offset)]) {
     for (batch, size, next) in read {
       let isFirst = bytes == 0
@@ -104,13 +107,14 @@ struct FetchPlan<Batch> {
         if bytes + size > limits.maximumBytes { misfits += 1 }
         break
       }
+      if exchange(&partitions[turn].endsInGap, with: size == 0) { partitions[turn].batches.removeLast() }
       partitions[turn].batches.append(batch)
       partitions[turn].bytes += size
       partitions[turn].next = next
       bytes += size
     }
     if read.isEmpty || partitions[turn].bytes >= partitions[turn].maximumBytes { partitions[turn].isDone = true }
-    turn += 1
+    if partitions[turn].bytes > 0 { turn += 1 }
   }
 
   /// Nothing more can be read of a partition, and the client is to know.
@@ -124,6 +128,7 @@ struct FetchPlan<Batch> {
     for index in partitions.indices {
       partitions[index].batches = []
       partitions[index].bytes = 0
+      partitions[index].endsInGap = false
     }
     bytes = 0
   }
