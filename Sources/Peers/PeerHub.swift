@@ -68,6 +68,8 @@ package final class PeerHub: PeerTransport {
     remotes.compactMapValues { remote in remote.links.first { $0.state.phase == .ready }?.address }
   }
 
+  package var untried: Set<Peer> { Set(remotes.filter { $1.links.contains(where: \.state.isUntried) }.keys) }
+
   var limits: PeerConnection.Limits {
     PeerConnection.Limits(
       greetingTimeout: configuration.greetingTimeout, maximumFrameBytes: configuration.maximumFrameBytes,

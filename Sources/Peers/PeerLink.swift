@@ -66,6 +66,9 @@ struct PeerLinkState: Hashable, Sendable {
   private(set) var attempt: UInt64 = 0
   private var backOff = ReconnectBackOff()
 
+  /// Whether the first attempt has no outcome yet.
+  var isUntried: Bool { attempt == 0 || attempt == 1 && (phase == .connecting || phase == .greeting) }
+
   /// - Parameter random: from 0 to less than 1.
   mutating func step(_ event: Event, random: Double) -> [Action] {
     switch (phase, event) {

@@ -3,35 +3,48 @@ import Testing
 @testable import KafkaServer
 
 @Suite struct ClientWorkaroundsTests {
-  /// The names that each kind of connection has sent in its ApiVersions requests.
-  private static let unnamed: [[String]] = [[], [""]]
-  private static let others = [["librdkafka"], ["confluent-kafka-python"], ["kgo"], ["librdkafka", ""]]
-  private static let javaAndKafkaPython = [
-    ["apache-kafka-java"], ["kafka-python"], ["proxy", "apache-kafka-java"], ["apache-kafka-java", "proxy"],
+  private struct Client: Equatable {
+    /// The names in the connection's ApiVersions requests.
+    var names: [String]
+    var version = "1.0"
+    var id = "billing"
+  }
+
+  private static let others = [
+    Client(names: []), Client(names: [""]), Client(names: [""], id: "rdkafka"), Client(names: ["sarama"], id: "sarama"),
+    Client(names: ["kgo"]), Client(names: ["kafka-python"]), Client(names: ["next-year"]),
+  ]
+  private static let librdkafka = [
+    Client(names: ["librdkafka"]), Client(names: ["confluent-kafka-python"]), Client(names: ["node-rdkafka"]),
+    Client(names: ["wrapper"], version: "v2-librdkafka-v2.8.0"), Client(names: ["wrapper"], id: "rdkafka"),
+    Client(names: ["librdkafka", ""]),
+  ]
+  private static let java = [
+    Client(names: ["apache-kafka-java"]), Client(names: ["proxy", "apache-kafka-java"]),
+    Client(names: ["apache-kafka-java", "proxy"]),
   ]
 
-  private func connections(where applies: (ClientWorkarounds) -> Bool) -> [[String]] {
-    (Self.unnamed + Self.others + Self.javaAndKafkaPython).filter { names in
+  private func clients(where applies: (ClientWorkarounds) -> Bool) -> [Client] {
+    (Self.others + Self.librdkafka + Self.java).filter { client in
       var workarounds = ClientWorkarounds()
-      for name in names { workarounds.observe(software: name) }
+      for name in client.names { workarounds.observe(software: name, version: client.version, clientID: client.id) }
       return applies(workarounds)
     }
   }
 
-  @Test func `A node without a leader closes the connections of clients that give a name`() {
-    #expect(connections(where: \.closesWithoutLeader) == Self.others + Self.javaAndKafkaPython)
+  @Test func `Only Java and librdkafka are sent away, or sent to followers`() {
+    #expect(clients(where: \.closesWithoutLeader) == Self.librdkafka + Self.java)
+    #expect(clients(where: \.mayBeSentToFollower) == Self.librdkafka + Self.java)
   }
 
-  @Test func `Brokers that are down are listed for all clients but Java and kafka-python`() {
-    #expect(connections(where: \.listsDownBrokers) == Self.unnamed + Self.others)
+  @Test func `Brokers that are down are listed for librdkafka, and by followers for Java`() {
+    #expect(clients { $0.listsDownBrokers(atLeader: true) } == Self.librdkafka)
+    #expect(clients { $0.listsDownBrokers(atLeader: false) } == Self.librdkafka + Self.java)
   }
 
-  @Test func `Metadata is delayed for all clients but Java and kafka-python`() {
-    #expect(connections(where: \.delaysMetadata) == Self.unnamed + Self.others)
-  }
-
-  @Test func `Overdue offsets close only the connections of named clients that may be librdkafka`() {
-    #expect(connections(where: \.closesIfOffsetsAreOverdue) == Self.others)
+  @Test func `Only librdkafka gets late metadata, and loses its connection for overdue offsets`() {
+    #expect(clients(where: \.delaysMetadata) == Self.librdkafka)
+    #expect(clients(where: \.closesIfOffsetsAreOverdue) == Self.librdkafka)
   }
 
   @Test(

@@ -140,6 +140,7 @@ import Testing
     var members: [Member] = []
     var partnersClusterID: String? { nil }
     var reached: [Peer: String] { [:] }
+    var untried: Set<Peer> { [] }
     func send(_ message: Raft.Message, to peer: Peer) {}
     func setPreface(_ messages: [Raft.Message]) {}
     func flush() {}

@@ -1,4 +1,4 @@
-package import Basics
+import Basics
 import Broker
 import KafkaProtocol
 import LogFormat
@@ -6,7 +6,6 @@ import PlantedFaults
 import Raft
 import ReplicaInterface
 import ReplicatedState
-import Synchronization
 
 /// The members as Kafka's clients are told of them.
 struct KafkaCluster: Hashable, Sendable {
@@ -15,7 +14,7 @@ struct KafkaCluster: Hashable, Sendable {
 
   /// In Kafka's form.
   var id: String?
-  /// Also those that are down. librdkafka retires a broker that an answer lacks, and hangs if that was the coordinator of its transaction's group.
+  /// The members with an address, including those that are down.
   var brokers: [MetadataRequest.Broker] = []
   /// Members that are not known to be down.
   private(set) var alive: [Int32] = []
@@ -35,12 +34,6 @@ struct KafkaCluster: Hashable, Sendable {
   let term: Int32
   /// -1 without a leader. librdkafka 2.4 to 2.6 take the first leader that they are told for an epoch, even "none", and ignore any other.
   var leaderEpoch: Int32 { leader == nil && !PlantedNodeFault.epochWithoutLeader.isPlanted ? -1 : term }
-  /// As Kafka lists them. Tools that ask every broker wait for one that is down until they time out.
-  var liveBrokers: [MetadataRequest.Broker] { brokers.filter { alive.contains($0.id) } }
-  /// For a client that may consume. Java waits forever if the leader sends it to a follower that its metadata lacks, and only the leader knows
-  /// which followers it can reach.
-  var brokersForConsumers: [MetadataRequest.Broker] { isOfLeader ? liveBrokers : brokers }
-  private let isOfLeader: Bool
   /// Whether a leader is known, with or without its address.
   private let isLed: Bool
 
@@ -57,7 +50,6 @@ struct KafkaCluster: Hashable, Sendable {
     term = Int32(clamping: status.raft.role.term.rawValue)
     let own = status.peer.id.name
     isLed = status.leader != nil
-    isOfLeader = own == status.leader?.peer.id.name
     let members: [(name: String, rpcAddress: String)] =
       status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
     let located = Self.locate(members, known: addresses, usualPort: usualPort)
@@ -89,6 +81,14 @@ struct KafkaCluster: Hashable, Sendable {
     cluster.followers = [:]
     cluster.learners = []
     cluster.leader = isLed ? Self.onlyBroker : nil
+    return cluster
+  }
+
+  /// The cluster as Kafka lists it. Tools ask every listed broker, and Sarama keeps a coordinator for as long as it is listed.
+  var withoutDownBrokers: KafkaCluster {
+    var cluster = self
+    cluster.brokers = brokers.filter { alive.contains($0.id) }
+    cluster.offline = replicas.filter { offline.contains($0) || !alive.contains($0) }
     return cluster
   }
 
@@ -163,68 +163,5 @@ struct KafkaCluster: Hashable, Sendable {
   private static func hashedNumber(of name: String) -> Int32 {
     let hash = name.utf8.reduce(UInt32(2_166_136_261)) { ($0 ^ UInt32($1)) &* 16_777_619 }
     return Int32(1 << 30 | hash & ((1 << 30) - 1))
-  }
-}
-
-/// Where members listen for Kafka's clients, as they say in gossip.
-package final class KafkaAddresses: Sendable {
-  /// The tags that say it.
-  private static let tag = "kafka"
-  private static let rackTag = "rack"
-
-  private struct State {
-    var own: HostPort?
-    var ownRack: String?
-    var others: [String: HostPort] = [:]
-    var racks: [String: String] = [:]
-    var failed: Set<String> = []
-  }
-
-  private let state = Mutex(State())
-  private let listedRacks: @Sendable () -> [String: String]
-
-  /// - Parameter listedRacks: the racks of members that advertise none, by their names.
-  package init(listedRacks: @escaping @Sendable () -> [String: String] = { [:] }) { self.listedRacks = listedRacks }
-
-  /// This node listens there.
-  package func listen(at address: HostPort, rack: String?) { state.withLock { ($0.own, $0.ownRack) = (address, rack) } }
-
-  /// The gossip tags that advertise this node's Kafka address and rack.
-  package var tags: [String: String] {
-    state.withLock { state in
-      var tags: [String: String] = [:]
-      tags[Self.tag] = state.own?.description
-      tags[Self.rackTag] = state.ownRack
-      return tags
-    }
-  }
-
-  /// - Parameter members: the tags of those that are alive, by their names. Of others the last address is kept, for they may be back soon.
-  package func update(_ members: [(name: String, tags: [String: String])]) {
-    let found = members.compactMap { member in
-      member.tags[Self.tag].flatMap { HostPort($0) }.map { (member.name, $0) }
-    }
-    state.withLock { state in
-      state.others.merge(found) { $1 }
-      state.failed = Set(state.others.keys).subtracting(members.map(\.name))
-      for member in members { state.racks[member.name] = member.tags[Self.rackTag] }
-    }
-  }
-
-  /// The members as they are told to clients.
-  ///
-  /// - Parameter outside: for a client that came to the external port.
-  func cluster(_ status: NodeStatus, outside: ClientAddressBook?) -> KafkaCluster {
-    let own = status.peer.id.name
-    // Gossip takes seconds to notice, and knows nothing of a member that joined by an RPC address.
-    let unreached = status.configuration?.members.filter { status.reached[$0.peer] == nil }.map(\.peer.id.name) ?? []
-    return state.withLock { state in
-      var (addresses, racks) = (state.others, state.racks)
-      (addresses[own], racks[own]) = (state.own, state.ownRack)
-      racks.merge(listedRacks()) { advertised, listed in advertised.isEmpty ? listed : advertised }
-      return KafkaCluster(
-        status, addresses: outside?.members.compactMapValues { HostPort($0) } ?? addresses,
-        usualPort: outside == nil ? state.own?.port : nil, racks: racks, failed: state.failed.union(unreached))
-    }
   }
 }

@@ -103,7 +103,7 @@ package final class KafkaConnections {
   }
 
   /// Also sends away the clients that are idle or wait for records, which would not ask in time. Their requests that wait for a quorum get no
-  /// answer. A client without a name keeps its connection, and its next request gets a retriable error.
+  /// answer. Clients other than Java and librdkafka keep their connections, and their next requests get a retriable error.
   private func checkLeader() {
     guard handlers.leaderWatch.value.check(hasClients: !open.isEmpty) else { return }
     for (connection, channel) in oldestFirst {

@@ -27,6 +27,9 @@ enum KafkaRoute: Hashable {
 }
 
 extension KafkaHandlers {
+  /// Gossip usually answers a starting node within a few of these.
+  private static let gossipCheckInterval = TimeAmount.milliseconds(20)
+
   func route(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
     let route = RequestTable[api].route
     // Answers that hide what a caller may not see have no way to say "try again".
@@ -60,7 +63,7 @@ extension KafkaHandlers {
 
   var hasLostLeader: Bool { leaderWatch.value.contact == .lost }
 
-  /// Lets the request's handler answer with its retriable error, as a Kafka broker would. Clients that give their name are sent away
+  /// Lets the request's handler answer with its retriable error, as a Kafka broker would. Java and librdkafka are sent away
   /// instead: see ``LeaderContact``.
   private func answerWithoutLeader(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) {
     // Other handlers would take a right that is not known yet for a denial, or this node for the whole cluster.
@@ -74,12 +77,16 @@ extension KafkaHandlers {
     dispatchOrClose(api, call, body)
   }
 
-  /// Goes on once this node knows a leader.
+  /// Goes on once this node knows a leader, and where the members are.
   ///
   /// - Parameter refuse: runs instead when the leader is lost; nil: the client is sent away.
   func whenLed(_ call: KafkaCall, orElse refuse: (() -> Void)? = nil, _ next: @escaping () -> Void) {
     guard !call.isEnded else { return }
     switch leaderWatch.value.contact {
+    case .led where addresses.awaitsGossip && broker.cluster.nodeStatus.configuration?.members.count != 1:
+      call.eventLoop.assumeIsolated().scheduleTask(in: Self.gossipCheckInterval) {
+        self.whenLed(call, orElse: refuse, next)
+      }
     case .led: next()
     case .electing where PlantedNodeFault.epochWithoutLeader.isPlanted: next()
     case .electing: leaderWatch.value.hold(call) { self.whenLed(call, orElse: refuse, next) }

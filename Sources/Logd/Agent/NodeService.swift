@@ -90,7 +90,7 @@ struct NodeService: Service {
         electionTimeout: TimeAmount(configuration.electionTimeout), logger: logger)
     }.get()
     let racks = configuration.kafka.racksFile.map(MemberRacks.file)
-    let kafkaAddresses = KafkaAddresses { racks?.contents.members ?? [:] }
+    let kafkaAddresses = KafkaAddresses(awaitsGossip: true) { racks?.contents.members ?? [:] }
     let kafka = try await makeKafkaListener(broker, security, forwarding, addresses: kafkaAddresses, on: threads)
     let files = reloaders(addresses, limiter, kafka.handlers, racks, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }

@@ -18,7 +18,9 @@ struct GossipSeeds {
   let contact: GossipContact
 
   /// Ends with its task. Without seeds, members that an earlier life knew are tried.
-  func join(_ gossip: GossipNode, logger: Logger) async throws {
+  ///
+  /// - Parameter didAsk: runs after each attempt, whether or not a node has answered.
+  func join(_ gossip: GossipNode, logger: Logger, didAsk: () async -> Void) async throws {
     var pause = Self.firstPause
     var hasReported = false
     while true {
@@ -30,6 +32,7 @@ struct GossipSeeds {
         continue
       }
       let (contacted, count) = try await gossip.join(await resolve(logger))
+      await didAsk()
       if contacted == 0, count > 0, !hasReported {
         hasReported = true
         let seeds = addresses.map(\.description).joined(separator: ", ")

@@ -44,7 +44,12 @@ struct MembershipService: Service {
 
   private func work() async throws {
     try await withThrowingTaskGroup(of: Void.self) { tasks in
-      tasks.addTask { try await seeds.join(gossip, logger: logger) }
+      tasks.addTask {
+        try await seeds.join(gossip, logger: logger) {
+          noteKafkaAddresses(of: await gossip.members())
+          kafkaAddresses.noteGossipWasAsked()
+        }
+      }
       tasks.addTask {
         while true {
           try await Task.sleep(for: Self.checkInterval)
@@ -72,8 +77,7 @@ struct MembershipService: Service {
       }
       let alive = await gossip.members().filter { $0.status == .alive }
       let seen = alive.compactMap { MemberTags($0)?.request }
-      kafkaAddresses.update(
-        alive.compactMap { member in MemberTags(member).map { ($0.request.peer.id.name, member.tags) } })
+      noteKafkaAddresses(of: alive)
       let addresses = Discovery.addresses(of: seen)
       try await control.eventLoop.submit { [control] in control.reported(addresses) }.get()
       report(comparison.newDifferences(in: alive.map(\.tags), status))
@@ -81,6 +85,12 @@ struct MembershipService: Service {
       reports.report(outcome.findings, status)
       if let (peer, change) = outcome.change { try await carryOut(change, for: peer, status, &reports) }
     }
+  }
+
+  private func noteKafkaAddresses(of members: [MemberView]) {
+    let alive = members.filter { $0.status == .alive }
+    kafkaAddresses.update(
+      alive.compactMap { member in MemberTags(member).map { ($0.request.peer.id.name, member.tags) } })
   }
 
   /// Publishes `tags`, and the optional ones if they fit: the settings' digest is dropped first.

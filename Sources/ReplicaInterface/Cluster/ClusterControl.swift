@@ -66,6 +66,8 @@ package struct NodeStatus: Sendable {
   package var retention = RetentionStatus()
   /// Where this node is connected to other members.
   package var reached: [Peer: String] = [:]
+  /// The members that this node is dialing for the first time.
+  package var untried: Set<Peer> = []
 
   package init(
     peer: Peer, address: String, clusterID: String?, raft: Raft.Status, extent: LogExtent, leaderless: Duration? = nil

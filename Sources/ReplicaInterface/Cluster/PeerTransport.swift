@@ -12,6 +12,9 @@ package protocol PeerTransport: AnyObject {
   /// Where members were dialed and answered.
   var reached: [Peer: String] { get }
 
+  /// The members that are being dialed for the first time, and may well be up.
+  var untried: Set<Peer> { get }
+
   /// Sends with the next ``flush()``.
   func send(_ message: Message, to peer: Peer)
 

@@ -41,6 +41,7 @@ extension Replica: ClusterControl {
     status.clusterVersion = clusterVersion
     status.supportedVersion = configuration.supportedVersion
     status.reached = state.peers.transport?.reached ?? [:]
+    status.untried = state.peers.transport?.untried ?? []
     return status
   }
 

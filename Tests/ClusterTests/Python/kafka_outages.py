@@ -40,7 +40,7 @@ def answers(host, api, version, **given):
 
 
 def named(host):
-    """A connection of a client that gives its name, and is sent away by a member without a leader."""
+    """A connection of librdkafka, which is sent away by a member without a leader."""
     connection = Connection(host)
     connection.ask("ApiVersions", 3, client_software_name="librdkafka", client_software_version="1")
     return connection
@@ -63,10 +63,10 @@ def roles():
     return leader, [host for host in HOSTS if host != leader]
 
 
-def brokers(host, software):
+def brokers(host, software, topics=[]):
     connection = Connection(host)
     connection.ask("ApiVersions", 3, client_software_name=software, client_software_version="1")
-    return {broker.host for broker in connection.ask("Metadata", 12, topics=[]).brokers}
+    return {broker.host for broker in connection.ask("Metadata", 12, topics=topics).brokers}
 
 
 class MembersDown(unittest.TestCase):
@@ -96,7 +96,9 @@ class MembersDown(unittest.TestCase):
             self.assertEqual({broker.host: broker.is_fenced for broker in members}, {member: member == first for member in HOSTS})
             partition = Connection(host).ask("DescribeTopicPartitions", 0, name="log").topics[0].partitions[0]
             self.assertEqual(partition.offline_replicas, [broker.broker_id for broker in members if broker.is_fenced])
-            self.assertEqual(brokers(host, "librdkafka"), set(HOSTS))
+            self.assertEqual(brokers(host, "librdkafka"), set(rest))
+            self.assertEqual(brokers(host, "librdkafka", topics=None), set(HOSTS))
+            self.assertEqual(brokers(host, "apache-kafka-java", topics=None), set(rest if host == leader else HOSTS))
 
         idle = named(leader)
         nameless = Connection(leader)

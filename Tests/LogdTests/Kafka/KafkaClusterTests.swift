@@ -71,20 +71,30 @@ import Testing
     #expect(cluster.brokers.map(\.id) == [0, 2] && cluster.leader == 0)
   }
 
-  @Test func `A member that is down stays a broker, and is not in sync`() {
+  @Test func `A member that is down is no broker, and its replicas are offline`() {
     let cluster = KafkaCluster(status(at: 1), addresses: [:], usualPort: 9092, failed: ["log-2"])
-    #expect(cluster.brokers.map(\.id) == [0, 1, 2] && cluster.alive == [0, 1])
-    #expect(cluster.liveBrokers.map(\.id) == [0, 1])
+    #expect(cluster.brokers.map(\.id) == [0, 1, 2] && cluster.alive == [0, 1] && cluster.offline.isEmpty)
+    #expect(cluster.withoutDownBrokers.brokers.map(\.id) == [0, 1] && cluster.withoutDownBrokers.offline == [2])
+    #expect(cluster.withFollowersOffline.withoutDownBrokers.offline == [1, 2])
   }
 
-  @Test func `A consumer knows the follower that the leader sends it to, though another member cannot reach that one`()
-  {
+  @Test func `The leader lists the follower that it sends a consumer to, though gossip takes that one for dead`() {
     let leader = KafkaCluster(status(at: 0), addresses: [:], usualPort: 9092, racks: ["log-2": "c"], failed: ["log-2"])
-    let follower = KafkaCluster(status(at: 1), addresses: [:], usualPort: 9092, failed: ["log-2"])
     #expect(leader.nearest(to: "c") == 2)
-    for cluster in [leader, follower] { #expect(cluster.brokersForConsumers.map(\.id) == [0, 1, 2]) }
+    #expect(leader.withoutDownBrokers.brokers.map(\.id) == [0, 1, 2])
     let without = KafkaCluster(status(at: 0, absent: ["log-2"]), addresses: [:], usualPort: 9092, failed: ["log-2"])
-    #expect(without.brokersForConsumers.map(\.id) == [0, 1])
+    #expect(without.withoutDownBrokers.brokers.map(\.id) == [0, 1])
+  }
+
+  @Test func `A starting node awaits gossip until it hears of another member, or has asked in vain`() {
+    let answered = KafkaAddresses(awaitsGossip: true)
+    answered.update([("log-0", [:])])
+    #expect(answered.awaitsGossip)
+    answered.update([("log-0", [:]), ("log-1", ["kafka": "h:1"])])
+    #expect(!answered.awaitsGossip)
+    let alone = KafkaAddresses(awaitsGossip: true)
+    alone.noteGossipWasAsked()
+    #expect(!alone.awaitsGossip)
   }
 
   @Test func `Members whose names end alike have different numbers`() {

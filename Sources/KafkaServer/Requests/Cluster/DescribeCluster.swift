@@ -7,7 +7,7 @@ extension KafkaHandlers {
       let cluster = cluster(for: call)
       (response.clusterID, response.controller) = (cluster.id ?? "", cluster.leader ?? -1)
       if request.includesOperations { response.operations = .onCluster(for: call.caller, broker) }
-      response.brokers = (request.includesFenced ? cluster.brokers : cluster.liveBrokers).map { broker in
+      response.brokers = (request.includesFenced ? cluster : cluster.withoutDownBrokers).brokers.map { broker in
         .with {
           $0.id = broker.id
           $0.host = broker.host

@@ -90,12 +90,12 @@ extension KafkaHandlers {
   /// - Parameter isSure: whether a topic that is missing here is missing everywhere.
   private func answer(_ request: MetadataRequest, _ call: KafkaCall, isSure: Bool) {
     var response = MetadataRequest.Response()
-    let cluster = clusterForMetadata(call)
+    let listsDownBrokers =
+      request.topics?.isEmpty != true && call.session.workarounds.listsDownBrokers(atLeader: broker.termAsLeader != nil)
+    let cluster = listsDownBrokers ? clusterForMetadata(call) : clusterForMetadata(call).withoutDownBrokers
     // Clients forget the brokers and topics that an answer lacks.
     guard broker.catalog.table != nil, !cluster.brokers.isEmpty else { return sendAway(call) }
-    // Tools ask for the brokers alone; consumers name their topics, or ask for all.
-    let live = request.topics?.isEmpty == true ? cluster.liveBrokers : cluster.brokersForConsumers
-    response.brokers = call.session.workarounds.listsDownBrokers ? cluster.brokers : live
+    response.brokers = cluster.brokers
     response.clusterID = cluster.id
     response.controller = cluster.leader ?? -1
     if request.includesClusterOperations { response.clusterOperations = .onCluster(for: call.caller, broker) }

@@ -139,6 +139,8 @@ final class PeerNetwork {
       return reached
     }
 
+    var untried: Set<Peer> { [] }
+
     func send(_ message: Message, to peer: Peer) { unflushed.append((message, peer)) }
 
     func setPreface(_ messages: [Message]) { preface = messages }

@@ -33,8 +33,8 @@ final class BrokerConnection {
       to: address, as: user, receive: { [weak self] in self?.receive($0) },
       closed: { [weak self] in self?.fail("closed") })
     supported = [.init(.apiVersions)]
-    // An unknown name gets the workarounds for librdkafka, but is not moved unasked as a ``DefaultConsumer`` is.
-    let request = ApiVersionsRequest.with { $0.software = "simulation" }
+    // This name gets the workarounds for librdkafka, but is not moved unasked as a ``DefaultConsumer`` is.
+    let request = ApiVersionsRequest.with { $0.software = "my-rdkafka" }
     send(request, in: KafkaAPI.apiVersions.versions, timeout: .milliseconds(400)) { [weak self] response in
       guard let self, let response else { return }
       supported = response.apis
