@@ -239,7 +239,7 @@ package struct ArchiveIndex: Sendable {
   /// - Parameter time: nil: the newest moment, provided that no later entries lie beyond a gap.
   package func backup(at time: Timestamp?) throws(ArchiveError) -> Backup {
     if let wanted = time ?? latestTime {
-      let cut = time.flatMap { TimeCut(at: $0, in: pieces) }
+      let cut = time.flatMap { TimeCut(at: $0, in: pieces, bases: bases) }
       for base in bases.reversed() where time == nil || base.time <= wanted || cut?.follows(base) == true {
         guard let until = reach(of: base),
           time == nil ? until == wanted : until >= wanted || cut?.precedesSetBack == true
@@ -250,7 +250,7 @@ package struct ArchiveIndex: Sendable {
           // The times of this base and its pieces may be the other clock's.
           guard (base.entries.upperBound...end).contains(cut.end) else { continue }
         }
-        if let enough = cut?.note == nil ? time.flatMap({ TimeCut(at: $0, in: chain) }) : cut {
+        if let enough = cut?.note == nil ? time.flatMap({ TimeCut(at: $0, in: chain, bases: [base]) }) : cut {
           end = max(enough.end, base.entries.upperBound)
           chain.removeAll { $0.entries.lowerBound >= end || $0.entries.upperBound > end && $0.until < wanted }
         }
@@ -258,7 +258,9 @@ package struct ArchiveIndex: Sendable {
       }
     }
     guard !periods.isEmpty else { throw ArchiveError("the archive of cluster \(cluster) has no complete backup yet") }
-    if let time, periods.contains(where: { $0.contains(time) }), let note = TimeCut(at: time, in: pieces)?.note {
+    if let time, periods.contains(where: { $0.contains(time) }),
+      let note = TimeCut(at: time, in: pieces, bases: bases)?.note
+    {
       throw ArchiveError("the archive of cluster \(cluster) has no backup of that moment: \(note). Choose another time")
     }
     let problem = time.map { "does not cover \($0.rfc3339)" } ?? "has a gap before its newest entries"

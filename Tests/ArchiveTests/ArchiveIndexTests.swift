@@ -84,6 +84,28 @@ import Testing
     #expect(throws: ArchiveError.self) { try index.backup(at: time(115)) }
   }
 
+  /// An idle cluster's pieces are far apart, so the clock seems to leap over 5000 at the end of each of these archives.
+  @Test(
+    arguments: [
+      // The archive begins with a clock that was ahead, or with one that was right until then.
+      (bases: [9000, 4000], pieces: [9000, 4000, 100, 5100], end: 9),
+      (bases: [6000, 4000], pieces: [6000, 4000, 4100, 9000], end: 9),
+      (bases: [4000], pieces: [9000, 4000, 100, 5100], end: 9),
+      // The clock that was ahead has passed the time, and its base has expired.
+      (bases: [nil, nil, 4000], pieces: [4900, 5100, 4000, 9000], end: 9),
+      // The clock was behind.
+      (bases: [4000, 100], pieces: [5100, 100, 200, 5300], end: 3),
+      (bases: [4000, nil, 100], pieces: [4900, 5100, 100, 5300], end: 5),
+    ] as [(bases: [Int64?], pieces: [Int64], end: UInt64)])
+  func `An earlier passage of a time counts only if it has a base, and a leap leads past it`(
+    bases: [Int64?], pieces: [Int64], end: UInt64
+  ) throws {
+    let index = index(
+      bases: zip(UInt64(0)..., bases).compactMap { slot, second in second.map { (1..<2 * slot + 3, $0) } },
+      pieces: zip(UInt64(0)..., pieces).map { slot, second in (max(1, 2 * slot)..<2 * slot + 3, second) })
+    #expect(try index.backup(at: time(5000)).end == LogIndex(end))
+  }
+
   @Test func `A refusal after a clock was set back does not advise the refused time`() throws {
     let index = index(bases: [(1..<9, 10)], pieces: [(1..<5, 9000), (4..<7, 5), (6..<8, 11), (7..<9, 9001)])
     try #require(index.periods.contains { $0.contains(time(10)) })
