@@ -60,6 +60,12 @@ struct RetentionSimulationTests {
     }
   }
 
+  /// In this seed, compaction removes a job that is due in a year, and is then switched off.
+  @Test func `A job that compaction has removed holds its partition's start, also without compaction`() throws {
+    let coverage = try RetentionRun.run(seed: 267_766_456_770_910).coverage
+    #expect(coverage["exception: \(RetentionException.finishedJobAfterCompactedJob.rawValue)"] != nil)
+  }
+
   @Test(arguments: [(0.25, "a record is kept"), (100, "a record goes by retention by age")])
   func `A planted error in the retention is found`(factor: Double, promise: String) async throws {
     try await find(promise, planting: factor, in: RetentionSite.$plantedAgeFactor)

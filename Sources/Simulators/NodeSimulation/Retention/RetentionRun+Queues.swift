@@ -132,9 +132,10 @@ extension RetentionRun {
     }
   }
 
-  /// Tells the model which finished jobs are first in a compacted partition, but wait for a job whose record is gone.
+  /// Tells the model which finished jobs are first in their partition, but wait for a job whose record compaction has
+  /// removed. That job stays unfinished when compaction is switched off.
   func noteCompactedJobs() throws {
-    for topic in model.topics(.live) where model.contents.topics[topic].rules.compacts {
+    for topic in model.topics(.live) where model.contents.topics[topic].wasCompacted {
       guard model.contents.topics[topic].rules.followsQueues, let numbers = try serverTopic(topic)?.partitions else {
         continue
       }
