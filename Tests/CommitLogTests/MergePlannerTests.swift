@@ -77,6 +77,53 @@ import Testing
     #expect(ends == [LogIndex(end)])
   }
 
+  /// The first topic is written only in the first two segments, and the second only in the others. Times are in seconds,
+  /// and each segment takes ten. The clock runs through the given spans.
+  @Test(
+    arguments: [
+      // It was behind, and its correction comes within a minute of the first timestamps.
+      (spans: [9000...9020, 100...120, 9040...9050], starts: [9000, 9010, 100, 110, 9040]),
+      // It was ahead twice.
+      (spans: [9000...9020, 100...120, 9040...9050, 150...160], starts: [9000, 9010, 100, 110, 150]),
+      // It was ahead, and has passed those times again.
+      (spans: [9000...9020, 100...20_010], starts: [9000, 9010, 100, 110, 20_000]),
+    ] as [(spans: [ClosedRange<Int64>], starts: [Int64])])
+  func `The cluster's limit counts no older records against younger ones, whatever the clock has shown`(
+    spans: [ClosedRange<Int64>], starts: [Int64]
+  ) throws {
+    func time(_ second: Int64) -> Timestamp { Timestamp(milliseconds: second * 1000) }
+    var history = ClockHistory()
+    for span in spans {
+      history.step(to: time(span.lowerBound), hold: nil)
+      history.run(until: time(span.upperBound))
+    }
+    var survey = try survey([(TopicSettings(), 900), (TopicSettings(), 100)])
+    survey.ages = Ages(history, now: history.end, quorum: QuorumTime(ofOnlyVoter: history.end))
+    for (index, start) in starts.enumerated() {
+      survey.segments[index].times = time(start)...time(start + 9)
+      survey.segments[index].shares.remove(at: index < 2 ? 1 : 0)
+    }
+    var limits = Self.limits
+    limits.retention.maximumBytes = 1000
+    let deletions = MergePlanner(survey, limits, now: history.end).plan.deletions
+    for case .records(let number, _) in deletions.map(\.subject) { #expect(number == PartitionNumber(1)) }
+    #expect(survey.timeOfCut(limit: 1000) != nil)
+  }
+
+  /// The clock has shown 9000 to 9020, 100 to 120, and 9040 to 9050 seconds.
+  @Test(arguments: [(9005, 45), (9019, 31), (9021, 30), (9039, 10), (9045, 5), (110, 20)] as [(Int64, Int64)])
+  func `A run begins when the clock was nearest to its first timestamp`(second: Int64, age: Int64) {
+    func time(_ second: Int64) -> Timestamp { Timestamp(milliseconds: second * 1000) }
+    var history = ClockHistory()
+    for span in [9000...9020, 100...120, 9040...9050] as [ClosedRange<Int64>] {
+      history.step(to: time(span.lowerBound), hold: nil)
+      history.run(until: time(span.upperBound))
+    }
+    let ages = Ages(history, now: history.end, quorum: QuorumTime(ofOnlyVoter: history.end))
+    #expect(ages.likelyDate(of: time(second)) == time(9050 - age))
+    #expect(ages.likelyDate(of: time(second)) <= ages.date(of: time(second)))
+  }
+
   @Test func `One topic is never written twice`() throws {
     #expect(try plan([(TopicSettings(), 500)]) == "")
     #expect(try plan([(Self.brief, 900)]) == "starts t1:40, needed 41")

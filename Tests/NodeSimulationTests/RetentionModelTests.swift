@@ -29,6 +29,34 @@ struct RetentionModelTests {
       fate { for error in [Duration.days(-30), .zero] { $0.time.stop(for: .zero, error: error) } } == .mustBeKept)
   }
 
+  /// A large record is written, the clocks go back by 8 hours, and a small record is written to another topic.
+  @Test(arguments: [
+    (hours: 9, isCorrected: false, isIdle: true, mayGo: true),
+    (hours: 7, isCorrected: false, isIdle: true, mayGo: false),
+    (hours: 9, isCorrected: true, isIdle: true, mayGo: false),
+    (hours: 9, isCorrected: false, isIdle: false, mayGo: false),
+  ])
+  func `An older record crowds out a younger one only if its partition was idle and its time was shown again`(
+    hours: Int, isCorrected: Bool, isIdle: Bool, mayGo: Bool
+  ) throws {
+    var model = RetentionModel(rules: .init(bytes: 5000), version: 5)
+    model.createTopic("a", partitions: 1, settings: [:])
+    func append(bytes: Int, to topic: Int) -> RecordPlace {
+      model.observedAt = model.time.now
+      defer { model.time.run(for: .minutes(5)) }
+      return model.append(RecordContent(value: String(repeating: "x", count: bytes)), to: topic, partition: 0)
+    }
+    _ = append(bytes: 5000, to: RetentionModel.logTopic)
+    model.time.setClocks(error: .hours(-8))
+    if !isIdle { _ = append(bytes: 1, to: RetentionModel.logTopic) }
+    let place = append(bytes: 1, to: try #require(model.topic(named: "a")))
+    if isCorrected { model.time.setClocks(error: .zero) }
+    model.time.run(for: .hours(hours))
+    model.review()
+    let excused = Fate.mayGo(Grounds(rule: "the cluster's size", exception: .timestampShownAgain))
+    #expect(model.fate(of: place) == (mayGo ? excused : .mustBeKept))
+  }
+
   @Test func `A hold keeps an expired record`() {
     let held = fate {
       $0.contents.holds = [.init(since: $0.time.now, duration: .days(20))]

@@ -31,6 +31,53 @@ extension RetentionSimulationTests {
     #expect(throws: Never.self) { try RetentionRun.run(seed: 267_766_456_767_600) }
   }
 
+  /// In this seed, the clocks are 8 hours behind for 14 seconds, while the cluster is over its limit in bytes.
+  @Test func `The oldest records go first after the clocks were corrected`() throws {
+    let coverage = try RetentionRun.run(seed: 267_766_456_771_095).coverage
+    #expect(coverage["gone: the cluster's size"] != nil)
+    #expect(coverage["exception: \(RetentionException.timestampShownAgain.rawValue)"] == nil)
+  }
+
+  /// A large topic is written, the clocks go back by 8 hours, and a small topic is written. The limit comes 9 hours later.
+  @Test(arguments: [0, 8], [(isMerged: false, isIdle: true), (true, false), (true, true)])
+  func `Timestamps that were shown again crowd out younger records only from merged files of an idle partition`(
+    hoursAhead: Int, large: (isMerged: Bool, isIdle: Bool)
+  ) throws {
+    try script { run in
+      for name in ["a", "b", "c"] { try run.createTopic(name, partitions: 1, [:], by: .admin) }
+      let topics = ["a", "b", "c"].compactMap(run.model.topic)
+      func write(batches: Int, to topic: Int) throws {
+        try run.produce(batches: batches, to: topics[topic], codec: .lz4)
+        try run.wait(.minutes(2))
+        guard large.isMerged else { return }
+        // A sweep merges all segments up to one that has a purged record.
+        if run.model.topic(named: "c") == nil { try run.createTopic("c", partitions: 1, [:], by: .admin) }
+        let other = try #require(run.model.topic(named: "c"))
+        try run.produce(batches: 1, to: other, codec: .lz4)
+        while run.model.contents.topics[other].state != .purged { try run.purgeTopic(other) }
+        try run.erase()
+        try run.wait(.minutes(2))
+      }
+      try run.setClocks(error: .hours(hoursAhead))
+      try write(batches: 6, to: 0)
+      try run.setClocks(error: .hours(hoursAhead - 8))
+      if !large.isIdle { try write(batches: 1, to: 0) }
+      try write(batches: 1, to: 1)
+      try run.wait(.hours(9))
+      try run.stop(for: .zero, clockError: run.model.time.clockError) {
+        run.cluster.settings.retention.maximumBytes = 5000
+        run.model.rules.bytes = 5000
+      }
+      try run.wait(.minutes(2))
+      #expect(run.model.places(in: topics[1]).isEmpty == (large.isMerged && large.isIdle))
+    }
+  }
+
+  /// In this seed, the archive begins 30 days ahead, and the moment follows a correction of 30 days.
+  @Test func `A moment can be restored from an archive that begins with a clock that was ahead`() throws {
+    #expect(throws: Never.self) { try RetentionRun.run(seed: 190_865_056_807_290) }
+  }
+
   @Test func `With the settings that the manual gives, a sleeping machine meets the deadline`() throws {
     try script { run in
       try run.stop(for: .zero, clockError: .zero) {

@@ -20,6 +20,8 @@ struct PartitionHistories: Sequence, IteratorProtocol {
   private let merged: RunLocations
   /// For each segment, its first share that was not passed yet.
   private var cursors: [Int]
+  /// See ``PartitionHistory/orderBeginnings(segmentStarts:)``.
+  private let segmentStarts: [Timestamp]
 
   init(_ survey: LogSurvey) {
     let topics = survey.state.topics
@@ -48,6 +50,9 @@ struct PartitionHistories: Sequence, IteratorProtocol {
         all[number] = PartitionHistory(TopicSettings(), start: Offset(0))
       }
     }
+    var starts = survey.segments.map { survey.ages.likelyDate(of: $0.times.lowerBound) }
+    for index in starts.indices.dropLast().reversed() { starts[index] = Swift.min(starts[index], starts[index + 1]) }
+    segmentStarts = starts
     (self.survey, rest, cursors) = (survey, all.sorted { $0.key < $1.key }[...], survey.segments.map { _ in 0 })
   }
 
@@ -71,6 +76,7 @@ struct PartitionHistories: Sequence, IteratorProtocol {
         history.append(segment.run(of: share), in: survey.source(ofSegment: index), datedBy: survey.ages, isSound: true)
       }
     }
+    history.orderBeginnings(segmentStarts: segmentStarts)
     history.segmentMilliseconds = segmentTime(of: history)
     return (number, history)
   }

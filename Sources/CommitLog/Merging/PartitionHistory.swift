@@ -68,7 +68,7 @@ struct PartitionHistory {
     }
     // Timestamps ascend within a run, but need not from one run of a span to the next.
     let latest = source == .span ? ages.latestDate(in: run.times) : ages.date(of: run.times.upperBound)
-    live.times = min(ages.date(of: run.times.lowerBound), latest)...latest
+    live.times = min(ages.likelyDate(of: run.times.lowerBound), latest)...latest
     isWhole = isWhole && isSound && live.offsets.lowerBound == end
     if isStored { storedEnd = live.offsets.upperBound }
     if live.offsets.lowerBound < copiedEnd, live.bytes > 0 {
@@ -76,6 +76,25 @@ struct PartitionHistory {
     }
     bytesBefore.append(bytes + live.bytes)
     runs.append((live, source))
+  }
+
+  /// Lets no run begin later than anything that follows it in the log. A timestamp that the clock has shown again has too
+  /// late a date, with which an old run would crowd younger ones out of the cluster's limit.
+  ///
+  /// - Parameter segmentStarts: for each segment, the earliest date at which it or a later one begins.
+  mutating func orderBeginnings(segmentStarts: [Timestamp]) {
+    var next = Timestamp.distantFuture
+    for index in runs.indices.reversed() where runs[index].run.bytes > 0 {
+      let (run, source) = runs[index]
+      let segmentStart: Timestamp? =
+        switch source {
+        case .tail: segmentStarts.last
+        case .segment(let number): segmentStarts[number]
+        case .file, .span: segmentStarts.first
+        }
+      next = min(next, run.times.lowerBound, segmentStart ?? next)
+      runs[index].run.times = next...run.times.upperBound
+    }
   }
 
   // MARK: Retention

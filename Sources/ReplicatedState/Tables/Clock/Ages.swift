@@ -44,6 +44,12 @@ package struct Ages: Sendable {
     Timestamp(microseconds: now.bounded - microseconds(since: times))
   }
 
+  /// Returns a date that is no later than ``date(of:)``, and keeps the order of timestamps which a stepping clock has only
+  /// come close to again. It may be too early, so nothing may expire by it.
+  package func likelyDate(of time: Timestamp) -> Timestamp {
+    Timestamp(microseconds: now.bounded - microseconds(of: history.time(sinceNearest: time)))
+  }
+
   /// Returns the time that a quorum's calendars have counted since `time`, which includes sleeps. A clock that jumps ahead
   /// adds to it, so it is for waits and alerts. Nothing may be deleted by it.
   package func calendarAge(of time: Timestamp) -> Duration {
@@ -72,7 +78,10 @@ package struct Ages: Sendable {
   }
 
   private func microseconds(since times: ClosedRange<Timestamp>) -> Int64 {
-    let (elapsed, running) = history.time(since: times)
-    return max(0, elapsed - unreached.quorum, running - unreached.own)
+    microseconds(of: history.time(since: times))
+  }
+
+  private func microseconds(of passed: (elapsed: Int64, running: Int64)) -> Int64 {
+    max(0, passed.elapsed - unreached.quorum, passed.running - unreached.own)
   }
 }

@@ -23,6 +23,7 @@ package struct ClockHistory: Hashable, Sendable {
   /// This many spans take under 2 KiB in an entry. Beyond it, the shortest for their age are joined.
   static let maximumSpans = 32
   private static let toleranceMicroseconds = Int64(tolerance / .microseconds(1))
+  private static let skewMicroseconds = Int64(QuorumTime.tolerance / .microseconds(1))
   private static let intervalMicroseconds = Int64(storeInterval / .microseconds(1))
 
   /// The oldest span comes first, and there is always one.
@@ -172,8 +173,21 @@ package struct ClockHistory: Hashable, Sendable {
 
   /// Returns the microseconds that have passed since the clock last showed one of these times.
   func time(since times: ClosedRange<Timestamp>) -> (elapsed: Int64, running: Int64) {
-    let index = lastSpan(showing: times)
-    let position = max(0, times.upperBound.bounded - spans[index].first)
+    time(since: times.upperBound, inSpan: lastSpan(showing: times))
+  }
+
+  /// Returns the microseconds since the clock was nearest to `time`. A span that has only come close to it, and so is the
+  /// last that may have shown it, yields to an earlier one that has.
+  func time(sinceNearest time: Timestamp) -> (elapsed: Int64, running: Int64) {
+    func distance(_ index: Int) -> Int64 {
+      max(Self.skewMicroseconds, spans[index].first - time.bounded, time.bounded - spans[index].last)
+    }
+    let nearest = (0...lastSpan(showing: time...time)).reversed().min { distance($0) < distance($1) }
+    return self.time(since: time, inSpan: nearest ?? 0)
+  }
+
+  private func time(since time: Timestamp, inSpan index: Int) -> (elapsed: Int64, running: Int64) {
+    let position = max(0, time.bounded - spans[index].first)
     var elapsed = max(0, spans[index].elapsed - position)
     var running = max(0, spans[index].running - position)
     for span in spans[(index + 1)...] {

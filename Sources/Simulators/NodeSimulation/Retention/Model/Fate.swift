@@ -6,6 +6,8 @@ enum RetentionException: String, CaseIterable {
   case clocksMovedBeforeVersion4 = "the clocks moved forward after a step before cluster version 4"
   /// The backup is kept, and can be restored once the clocks have passed its time again.
   case restoreToLaterTime = "a restore cannot name a time before which the clocks were set back"
+  /// Merged files have no other trace of the order between partitions, so it counts as appended at the later passage.
+  case timestampShownAgain = "a record whose timestamp the clocks have shown again crowds out younger ones"
   /// A redrive may then skip the letter, or take a record of a recreated topic for its job.
   case letterWithoutCopy = "a dead letter without a copy is matched to its job by timestamps"
   /// Its files end at other records than the cluster's did, so it repeats only part of a later merge.
@@ -25,7 +27,7 @@ struct Grounds: Equatable {
 
   /// Returns nil if `rule` finds none, even with an exception.
   static func find(_ rule: (RetentionException?) -> String?) -> Grounds? {
-    for exception in [nil, RetentionException.clocksMovedWhileDown, .clocksMovedBeforeVersion4] {
+    for exception in [nil, RetentionException.clocksMovedWhileDown, .clocksMovedBeforeVersion4, .timestampShownAgain] {
       if let found = rule(exception) { return Grounds(rule: found, exception: exception) }
     }
     return nil

@@ -4,6 +4,8 @@ struct RecordPlace: Hashable, Comparable {
   var partition: Int
   var offset: Int
 
+  func sharesPartition(with other: Self) -> Bool { topic == other.topic && partition == other.partition }
+
   static func < (left: Self, right: Self) -> Bool {
     (left.topic, left.partition, left.offset) < (right.topic, right.partition, right.offset)
   }

@@ -81,8 +81,25 @@ extension RetentionModel {
       return "retention by size"
     }
     guard topic.sharesClusterBytes, let limit = rules.bytes else { return nil }
-    let later = placesUnderClusterLimit.filter { self[$0].latest.trueTime >= record.earliest.trueTime }
+    let later = placesUnderClusterLimit(from: place, granting: exception)
     return mostBytes(of: later) >= limit ? "the cluster's size" : nil
+  }
+
+  /// The order within a partition is always known, so a record counts only if all later ones of its partition do.
+  private func placesUnderClusterLimit(
+    from first: RecordPlace, granting exception: RetentionException?
+  ) -> [RecordPlace] {
+    let start = self[first].earliest
+    var later: [RecordPlace] = []
+    var older: RecordPlace?
+    for place in placesUnderClusterLimit.reversed() where older?.sharesPartition(with: place) != true {
+      let appended = self[place].latest
+      let isExcused =
+        exception == .timestampShownAgain && !place.sharesPartition(with: first)
+        && time.hasShownAgain(appended, since: start)
+      if appended.trueTime >= start.trueTime || isExcused { later.append(place) } else { older = place }
+    }
+    return later
   }
 
   private var placesUnderClusterLimit: [RecordPlace] {

@@ -36,6 +36,8 @@ struct Timeline {
 
   /// The model hears of an operation a moment after the server, which ignores clock steps of up to a minute.
   static let tolerance = Duration.minutes(1)
+  /// The clocks of members may differ by this much.
+  private static let skew = Duration.seconds(2)
   /// A new leader may lose this much of an age.
   private static let lossPerLeader = Duration.hours(1)
 
@@ -154,6 +156,16 @@ struct Timeline {
   private func rest(ofRun duration: Duration, since start: Point) -> Duration {
     let loss = min(duration, Self.lossPerLeader) * (now.leaderChanges - start.leaderChanges)
     return duration + loss - (now.runningTime - start.runningTime)
+  }
+
+  /// Whether the clocks have gone back, and since `start` have passed the time that they showed at `point`.
+  func hasShownAgain(_ point: Point, since start: Point) -> Bool {
+    errors.indices.contains { index in
+      let again = point.trueTime + point.clockError - errors[index].error
+      let end = errors.dropFirst(index + 1).first?.after ?? now
+      return errors[index].error < point.clockError && again <= end.trueTime + Self.skew
+        && again >= max(start.trueTime, errors[index].before.trueTime) - Self.skew
+    }
   }
 
   func leastOfTrueAndWallTime(since start: Point) -> Duration {
