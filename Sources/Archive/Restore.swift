@@ -120,7 +120,8 @@ package struct Restore: Sendable {
         if fault.key != key { incomplete = incomplete ?? backup }
         outcome.faults.append(fault.description)
         index.remove([key])
-        candidate = (try? index.backup(at: time)).flatMap { $0.until == until ? $0 : nil }
+        // Without that base, the time may mean another passage of a clock that was set back.
+        candidate = (try? index.backup(at: time)).flatMap { $0.until == until && $0.note == backup.note ? $0 : nil }
         if candidate != nil { store.note("\(fault); going on with the base before") }
       }
     }
