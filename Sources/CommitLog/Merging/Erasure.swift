@@ -176,7 +176,7 @@ package struct Erasure: Sendable {
     guard let schedule else { return nil }
     let hold = "the hold keeps removed records on the disks: 'logctl cluster resume' ends it"
     if let oldestDeleted, ages.calendarAge(of: oldestDeleted.time) > schedule.diskDeadline,
-      ages.age(of: oldestDeleted.time) < schedule.undeleteWindow
+      isHeld || ages.age(of: oldestDeleted.time) < schedule.undeleteWindow
     {
       if isHeld { return hold }
       return "deleted topic \(oldestDeleted.name) can still come back, because a sleep or a step of the clock does not "
