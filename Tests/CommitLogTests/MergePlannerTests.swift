@@ -110,6 +110,24 @@ import Testing
     #expect(survey.timeOfCut(limit: 1000) != nil)
   }
 
+  @Test func `A span of stored runs across a step back begins before the step`() {
+    func time(_ second: Int64) -> Timestamp { Timestamp(milliseconds: second * 1000) }
+    var clock = ClockHistory()
+    for span in [9000...9020, 100...120] as [ClosedRange<Int64>] {
+      clock.step(to: time(span.lowerBound), hold: nil)
+      clock.run(until: time(span.upperBound))
+    }
+    let ages = Ages(clock, now: clock.end, quorum: QuorumTime(ofOnlyVoter: clock.end))
+    var history = PartitionHistory(TopicSettings(), start: Offset(0))
+    for (start, times) in zip(UInt64(0)..., [time(9000)...time(9005), time(105)...time(9015)]) {
+      let run = Run(
+        partition: PartitionNumber(1), offsets: Offset(start)..<Offset(start + 1), times: times, bytes: 1,
+        cleanedThrough: Offset(start))
+      history.append(run, in: .span, datedBy: ages, isSound: true)
+    }
+    #expect(history.runs[1].run.times == time(80)...time(120))
+  }
+
   /// The clock has shown 9000 to 9020, 100 to 120, and 9040 to 9050 seconds.
   @Test(arguments: [(9005, 45), (9019, 31), (9021, 30), (9039, 10), (9045, 5), (110, 20)] as [(Int64, Int64)])
   func `A run begins when the clock was nearest to its first timestamp`(second: Int64, age: Int64) {

@@ -68,7 +68,14 @@ struct PartitionHistory {
     }
     // Timestamps ascend within a run, but need not from one run of a span to the next.
     let latest = source == .span ? ages.latestDate(in: run.times) : ages.date(of: run.times.upperBound)
-    live.times = min(ages.likelyDate(of: run.times.lowerBound), latest)...latest
+    var earliest = min(ages.likelyDate(of: run.times.lowerBound), latest)
+    // A span across a step back has its lowest timestamp behind the step, but begins before its highest.
+    if source == .span, ages.clockWentBack(after: run.times.upperBound),
+      !ages.clockWentBack(after: run.times.lowerBound)
+    {
+      earliest = min(earliest, ages.likelyDate(of: run.times.upperBound), runs.last?.run.times.lowerBound ?? earliest)
+    }
+    live.times = earliest...latest
     isWhole = isWhole && isSound && live.offsets.lowerBound == end
     if isStored { storedEnd = live.offsets.upperBound }
     if live.offsets.lowerBound < copiedEnd, live.bytes > 0 {
