@@ -23,10 +23,14 @@ extension Channel {
   ///
   /// Call it on the socket's own channel, from any thread, before or after it connects. The future fits the hooks that the clients
   /// of HTTP and gRPC have for new connections. It does nothing on other systems than Linux.
+  ///
+  /// - Parameter isAwaited: asked again and again once the connection is silent, which stays open for as long as it returns true.
   @discardableResult
-  package func closeWhenSilent(_ purpose: SilentConnection.Purpose) -> EventLoopFuture<Void> {
+  package func closeWhenSilent(
+    _ purpose: SilentConnection.Purpose, unless isAwaited: @escaping @Sendable () -> Bool = { false }
+  ) -> EventLoopFuture<Void> {
     #if os(Linux)
-    eventLoop.submit { SilenceWatch(self, purpose).start() }
+    eventLoop.submit { SilenceWatch(self, purpose, isAwaited).start() }
     #else
     eventLoop.makeSucceededVoidFuture()
     #endif
@@ -48,17 +52,21 @@ package final class SilenceWatch {
   /// `TCP_RTO_MAX_MS`, which Linux has had since 6.15. Without it, the probes of a full window become up to two minutes apart.
   private static let longestBackoffOption: Int32 = 44
   private static let longestBackoffMilliseconds = 2000
+  /// A connection that is kept although it is silent closes this soon after the last wait for it has ended.
+  private static let awaitedCheckInterval = TimeAmount.seconds(1)
 
   private static let reporter = Mutex<Reporter?>(nil)
   private static let throttles = Mutex<[SilentConnection.Purpose: LogThrottle]>([:])
 
   private let channel: any Channel
   private let purpose: SilentConnection.Purpose
+  private let isAwaited: () -> Bool
   private var timer: Scheduled<Void>?
 
-  fileprivate init(_ channel: any Channel, _ purpose: SilentConnection.Purpose) {
+  fileprivate init(_ channel: any Channel, _ purpose: SilentConnection.Purpose, _ isAwaited: @escaping () -> Bool) {
     self.channel = channel
     self.purpose = purpose
+    self.isAwaited = isAwaited
   }
 
   /// Sets who logs the silent connections of this process. Most are opened by libraries that have no logger.
@@ -83,7 +91,13 @@ package final class SilenceWatch {
       // An attempt to connect has a timeout of its own.
       guard channel.isActive else { return check(in: TCPStatus.longestSilence) }
       guard let status = TCPStatus(of: channel) else { return }
-      if let delay = status.nextCheck { check(in: delay) } else { close(after: status.silence) }
+      if let delay = status.nextCheck { return check(in: delay) }
+      // A reset drops the unsent requests, which would otherwise arrive long after their callers have given up or tried again.
+      _ = (channel as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
+      guard isAwaited() else { return close(after: status.silence) }
+      // With the options above, the kernel would give up after half a minute. This one overrides its limits (tcp(7)).
+      try? channel.syncOptions?.setOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: Int(Int32.max))
+      check(in: Self.awaitedCheckInterval)
     }
   }
 
@@ -97,8 +111,6 @@ package final class SilenceWatch {
     {
       report(error, leftOut)
     }
-    // A reset drops the unsent requests, which would otherwise arrive long after their callers have tried again.
-    _ = (channel as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
     channel.pipeline.fireErrorCaught(error)
     // This bypasses TLS, which would wait seconds for an answer to its goodbye.
     if channel.isActive { channel._channelCore.close0(error: error, mode: .all, promise: nil) }

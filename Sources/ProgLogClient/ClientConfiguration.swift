@@ -11,11 +11,14 @@ public struct ClientConfiguration: Sendable {
   public var security = ClientSecurity.plaintext
   /// The time limit for one call, including all attempts and the wait for a suitable server. For a consumer, the time
   /// within which it must be reading again after it lost its server.
-  public var timeout: Duration = .seconds(10)
-  /// The time limit for one attempt: after that, the call is tried again, on another server or the same one.
   ///
-  /// On Linux, a connection whose packets are dropped is closed after 5 seconds. On other systems, or if this limit is
-  /// longer, ``keepalive`` decides.
+  /// Time in which the connection carries bytes does not count, so a large record crosses a slow link.
+  public var timeout: Duration = .seconds(10)
+  /// The time limit for one attempt: after that, the call is tried again, on another server or the same one. Time in which the
+  /// connection carries bytes does not count.
+  ///
+  /// On Linux, a connection whose packets are dropped is closed after 5 seconds, unless this limit is longer or the connection
+  /// has a call that cannot be repeated.
   public var attemptTimeout: Duration = .seconds(3)
   /// A server that owes an answer for so long is compared with the others. Most calls end far sooner, and so cost no question.
   var suspicionDelay = Duration.milliseconds(500)
@@ -23,6 +26,9 @@ public struct ClientConfiguration: Sendable {
   var headStart = Self.defaultHeadStart
   /// Happy Eyeballs waits as long between two addresses (RFC 8305 §5).
   static let defaultHeadStart = Duration.milliseconds(250)
+  /// The cluster counts as replaced once only another one has answered for so long. The default outlasts a restart, during which a
+  /// name may lead elsewhere.
+  var replacementDelay = Duration.seconds(10)
   /// How long to look for a first server if none can be reached; `nil`: for as long as the call may take. A seed that is
   /// only slow to answer always has the whole `timeout`.
   public var discoveryTimeout: Duration?
@@ -32,8 +38,8 @@ public struct ClientConfiguration: Sendable {
   public var backOff = BackOff.defaults
   /// Maximum size of a message from a server, in bytes: logd's largest record and its frame.
   public var maximumMessageBytes = 65 << 20
-  /// How long a connection with active calls may be silent before the client pings the server. If there is no answer,
-  /// the connection is closed. Servers accept only a limited rate of pings.
+  /// How long a connection with active calls may be silent before the client pings the server. If there is no answer
+  /// within 10 minutes, or ``timeout`` if that is longer, the connection is closed. Servers accept only a limited rate of pings.
   public var keepalive: Duration = .seconds(30)
   /// Bytes in flight before HTTP/2 makes a server wait. With gRPC's default, every 64 KiB would cost a round trip. Who
   /// reads all partitions of a topic has 256 KiB at most for each, and 64 KiB where there are more than 200.

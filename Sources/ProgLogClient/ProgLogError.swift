@@ -87,6 +87,8 @@ extension ProgLogError: CustomStringConvertible {
       "\(address) is not the leader: ask \(leader)"
     case .notLeader(let address, nil):
       "\(address) is not the leader and knows none: try again"
+    case .outcomeUnknown(records: 0, let cause):
+      "the answer was lost: \(cause): the change may have been made, so check before repeating it"
     case .outcomeUnknown(let records, let cause):
       "the answer for \(records) \(records == 1 ? "record" : "records") was lost: \(cause): "
         + "they may have been appended, so look at the log's end before producing them again"

@@ -19,6 +19,8 @@ actor ClusterMonitor {
     var servers: [Server]?
     /// Why `cluster` is missing, if that is by the access rules.
     var denial: String?
+    /// Set if the addresses now lead to another cluster, with the remedy.
+    var replacement: String?
     /// The leader's settings, or another node's if no leader answered.
     var settings: [String: String] = [:]
     /// The newest moment that the archive can restore, in seconds since 1970.
@@ -69,6 +71,9 @@ actor ClusterMonitor {
         state.servers = try await self.client.servers().map {
           Server(id: $0.id, address: $0.address, leader: $0.isLeader)
         }
+      } catch let error as ProgLogError where error.isOfUnexpectedCluster {
+        state.replacement = PageError(error, host: self.session.host).message
+        state.notes = []
       } catch {
         if state.notes.isEmpty { state.notes.append("The servers are not shown: \(self.session.host.text(of: error))") }
       }

@@ -44,6 +44,8 @@ package struct ConsoleSession: Sendable {
     var forStatus = self.configuration
     forStatus.timeout = min(forStatus.timeout, Self.statusTimeout)
     forStatus.attemptTimeout = min(forStatus.attemptTimeout, forStatus.timeout)
+    // It asks the members in turn, and only an address that has answered can later show that the cluster was replaced.
+    forStatus.refreshInterval = Self.statusTimeout
     try await ProgLogClient.withClient(forStatus) { [forRecords] statusClient in
       try await ProgLogClient.withClient(forRecords) { client in
         let cluster = ClusterRegistry { try await client.callRegistry(method: $0, target: $1, body: $2) }

@@ -17,6 +17,32 @@ import Testing
     #expect(pin.id == "x")
   }
 
+  @Test func `Calls, consumers and producers do not wait for a cluster that was replaced`() async throws {
+    let log = FakeLog(["a"])
+    log.update { $0.clusterID = "old" }
+    try await log.serve { _ in
+      try await SlowLink.to(log) { link in
+        var configuration = ClientConfiguration(seeds: [link.address])
+        configuration.timeout = .seconds(600)
+        configuration.replacementDelay = .milliseconds(100)
+        try await ProgLogClient.withClient(configuration) { client in
+          var records = client.consume(from: .offset(0), follow: true).makeAsyncIterator()
+          _ = try await records.next()
+          log.update { $0.clusterID = "new" }
+          link.closeConnections()
+          var delivery = ProducerConfiguration()
+          delivery.deliveryTimeout = configuration.timeout
+          let errors = [
+            await #expect(throws: ProgLogError.self) { try await records.next() },
+            await #expect(throws: ProgLogError.self) { try await client.produce([1]) },
+            await #expect(throws: ProgLogError.self) { try await client.makeProducer(delivery).send([1]).offset },
+          ]
+          for error in errors { #expect(error?.description.contains("to cluster new, not to cluster old") == true) }
+        }
+      }
+    }
+  }
+
   @Test func `No call reaches an old node of another cluster`() async throws {
     let wanted = FakeLog()
     let other = FakeLog()

@@ -261,7 +261,7 @@ struct ConsumerTests {
       let node = try await client.cluster.node(for: .reader, since: .now, until: .now + .seconds(60))
       @Sendable func run() async throws {
         try await stream.run(
-          on: node, options: client.streamOptions, answerTimeout: .seconds(60), questions: TailQuestions())
+          on: node, options: client.callOptions, answerTimeout: .seconds(60), questions: TailQuestions())
       }
       await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await run() }

@@ -274,19 +274,48 @@ struct ScheduleTests {
     var discovery = Discovery(configuration)
     let refused = ProgLogError.unreachable(address: "a", cause: "connection refused")
     #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil)
-    discovery.asked(failure: .init(cause: refused))
+    discovery.asked(failure: .init(cause: refused), at: self.now)
     #expect(discovery.reasonToGiveUp(after: .milliseconds(999)) == nil)
     #expect(discovery.reasonToGiveUp(after: .seconds(1)) == refused)
     for seconds in [6, 10, 10] {
-      discovery.asked(failure: .init(cause: refused, hasTimedOut: true))
+      discovery.asked(failure: .init(cause: refused, hasTimedOut: true), at: self.now)
       #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil)
       #expect(discovery.answerTimeout == .seconds(seconds))
     }
     let denied = ProgLogError.server(.init(code: "PERMISSION_DENIED", message: "", reason: nil, metadata: [:]))
-    discovery.asked(failure: .init(cause: denied, hasTimedOut: true))
+    discovery.asked(failure: .init(cause: denied, hasTimedOut: true), at: self.now)
     #expect(discovery.reasonToGiveUp(after: .seconds(1)) == denied)
-    discovery.asked(failure: nil)
+    discovery.asked(failure: nil, at: self.now)
     #expect(discovery.reasonToGiveUp(after: .seconds(5)) == nil && discovery.answerTimeout == .seconds(3))
+  }
+
+  /// Each step is the second of a question, and whether only another cluster answered it.
+  @Test(arguments: [
+    ([(0, true), (9, true)], false), ([(0, true), (10, true)], true), ([(0, false), (60, true)], false),
+    ([(0, true), (5, false), (10, true)], false), ([(0, true), (10, true), (11, false)], false),
+  ])
+  func `A cluster is replaced once only another has answered for ten seconds`(steps: [(Int, Bool)], isReplaced: Bool) {
+    let foreign = ProgLogError.server(.init(code: "", message: "", reason: "UNEXPECTED_CLUSTER", metadata: [:]))
+    var discovery = Discovery(ClientConfiguration(seeds: []))
+    for (second, isForeign) in steps {
+      discovery.asked(failure: isForeign ? .init(cause: foreign) : nil, at: self.now + .seconds(second))
+    }
+    #expect(discovery.replacement == (isReplaced ? foreign : nil))
+  }
+
+  @Test func `One attempt's time in transit is added to a call's time`() {
+    var attempts = self.attempts()
+    for seconds in [0, 15, 15] { attempts.excuse(.seconds(seconds)) }
+    #expect(attempts.timeLeft(at: self.now + .seconds(23)) == .seconds(2))
+  }
+
+  @Test(arguments: [(true, nil, false), (true, 0, true), (true, 2, true), (false, 2, false)] as [(Bool, Int?, Bool)])
+  func `Only a change reports an unknown outcome`(isLost: Bool, records: Int?, isUnknown: Bool) {
+    var attempts = self.attempts()
+    let failure = self.failure(.away, leavesOutcomeUnknown: isLost)
+    _ = attempts.pause(after: failure, canGoOn: false, at: self.now)
+    let expected = isUnknown ? .outcomeUnknown(records: records ?? 0, cause: "a:1: gone") : failure.error
+    #expect(attempts.outcome(failure.error, appending: records) == expected)
   }
 
   @Test("an unknown outcome stays; a stream that got on has all of its time again")

@@ -1,3 +1,4 @@
+import Basics
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import ProgLogAPI
@@ -26,6 +27,8 @@ package struct AdminClient: Sendable {
   /// An advertised address that may be out of reach, and the shorter time in which it must take a call.
   var trial: (address: NodeAddress, timeout: Duration)?
   var allowsForwarding = false
+  /// Whether a change waits for its timeout on a silent connection. Nodes and the operator would rather look again soon.
+  var changesOutlastPauses = false
   var addressee: Addressee?
 
   package init(
@@ -214,8 +217,12 @@ package struct AdminClient: Sendable {
         tls = shared.tls
         call = { try await self.run(body, on: shared.client, tracker) }
       } else {
+        var config = HTTP2ClientTransport.Posix.Config.defaults
+        let isAwaited = changes && self.changesOutlastPauses
+        config.channelDebuggingCallbacks.onCreateTCPConnection = { $0.closeWhenSilent(.grpc) { isAwaited } }
         let transport = try self.security.transport(
-          to: address, serverName: nil, material: try self.security.material(), config: .defaults)
+          to: address, serverName: nil, material: try self.security.material(), config: config,
+          closesWhenSilent: false)
         tls = transport.tls
         call = {
           let client = self.connection(over: transport)

@@ -45,6 +45,7 @@ package struct LeaderCall: Sendable {
         var client = AdminClient(
           timeout: left, connectionTimeout: self.connectionTimeout, security: self.security, pin: self.pin)
         client.allowsForwarding = hasHintFailed
+        client.changesOutlastPauses = true
         // A later hint comes from a seed that does not forward, so there is no other way, and a slow leader is waited for.
         if search.followsHint, !hasHintFailed { client.trial = (search.address, ClientConfiguration.defaultHeadStart) }
         if !refusers.contains(search.address) {

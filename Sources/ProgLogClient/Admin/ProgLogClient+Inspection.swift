@@ -57,7 +57,7 @@ extension ProgLogClient {
 
 /// Consecutive answers as one.
 private struct Fetch: Sendable {
-  /// Far below the time of an attempt, also over a slow link.
+  /// Far below the time of an attempt.
   private static let longest = Duration.milliseconds(250)
   /// About what a record takes in an answer besides its key and value.
   private static let recordOverheadBytes = 32

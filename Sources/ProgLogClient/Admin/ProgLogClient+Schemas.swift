@@ -23,7 +23,7 @@ extension ProgLogClient {
     var hasLostAnswer = false
     do {
       let response = try await self.routed(
-        isRead ? .reader : .leader, onLostAnswer: { hasLostAnswer = true },
+        isRead ? .reader : .leader, appends: isRead ? nil : 0, onLostAnswer: { hasLostAnswer = true },
         { [request] node, options in
           let stub = Proglog_Admin_V1_Schemas.Client(wrapping: node.connection)
           let response = try await isRead ? stub.get(request, options: options) : stub.call(request, options: options)

@@ -13,11 +13,12 @@ struct CallAttempts: Sendable {
   private let attemptTimeout: Duration
   private(set) var start: Instant
   private var failures = 0
-  /// Attempts on which nothing came. What takes longer than an attempt, on a slow network or a busy machine, would else be
-  /// begun again for ever.
+  /// Attempts on which nothing came. What takes longer than an attempt, on a busy machine or behind a proxy that buffers requests,
+  /// would else be begun again for ever.
   private var silences = 0
   /// Followed one after the other.
   private var hints = 0
+  private var hasExcused = false
   /// Whether an attempt may have appended something.
   private(set) var isUncertain = false
 
@@ -36,8 +37,8 @@ struct CallAttempts: Sendable {
   /// How long the next attempt may be silent: twice as long after each that was.
   var answerTimeout: Duration { self.attemptTimeout * (1 << min(self.silences, Self.maximumDoublings)) }
 
-  /// The factor on the time after which a reader suspects its server. On a slow network every server seems to hang, because the
-  /// question waits behind the records. But the server that a reader turns to may really hang, so it must be able to leave again.
+  /// The factor on the time after which a reader suspects its server. On a network that stalls now and then, every server
+  /// seems to hang. But the server that a reader turns to may really hang, so it must be able to leave again.
   var patience: Int { 1 << (Self.patienceDoublings * min(self.silences, Self.maximumDoublings)) }
 
   /// The timeout for an attempt that begins now.
@@ -51,6 +52,23 @@ struct CallAttempts: Sendable {
     self.failures = 0
     self.silences = 0
     self.hints = 0
+    self.hasExcused = false
+  }
+
+  /// Takes in the time for which an attempt's bytes were in transit. Only one attempt's does not count, or a transfer that always
+  /// breaks would begin again for hours.
+  mutating func excuse(_ transit: Duration) {
+    guard !self.hasExcused, transit > .zero else { return }
+    self.hasExcused = true
+    self.start += transit
+  }
+
+  /// The error for a call that ends with `error`.
+  ///
+  /// - Parameter records: nil for a call that has no unknown outcome to report.
+  func outcome(_ error: ProgLogError, appending records: Int?) -> ProgLogError {
+    guard self.isUncertain, let records else { return error }
+    return error.ofAppend(records: records)
   }
 
   /// Takes in a failure.

@@ -56,7 +56,7 @@ struct UnexpectedCluster: Error {
 }
 
 extension ProgLogError {
-  var isOfUnexpectedCluster: Bool {
+  package var isOfUnexpectedCluster: Bool {
     if case .server(let error) = self { error.reason == Destination.unexpectedCluster } else { false }
   }
 }

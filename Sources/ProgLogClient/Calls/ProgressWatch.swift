@@ -5,25 +5,28 @@ final class ProgressWatch: Sendable {
   struct TimedOut: Error {}
 
   private let timeout: Duration
-  private let deadline = Mutex<ContinuousClock.Instant?>(nil)
+  private let link: Link
+  private let dueSince = Mutex<Link.Mark?>(nil)
 
-  init(timeout: Duration) {
+  /// - Parameter timeout: leaves out the time in which `link` carries bytes.
+  init(timeout: Duration, on link: Link) {
     self.timeout = timeout
+    self.link = link
   }
 
   /// From now on an answer is due; each call starts the time anew.
   func expectAnswer() {
-    self.deadline.withLock { $0 = .now + self.timeout }
+    self.dueSince.withLock { $0 = self.link.mark() }
   }
 
   /// Nothing is due, for as long as it takes.
   func relax() {
-    self.deadline.withLock { $0 = nil }
+    self.dueSince.withLock { $0 = nil }
   }
 
-  /// Whether an answer has been due for that long.
+  /// Whether an answer has been due for that long, even if bytes move.
   func hasWaited(_ time: Duration) -> Bool {
-    self.deadline.withLock { $0 }.map { $0 - self.timeout + time <= .now } ?? false
+    self.dueSince.withLock { $0 }.map { $0.time + time <= .now } ?? false
   }
 
   /// Runs `body` to its end.
@@ -51,12 +54,15 @@ final class ProgressWatch: Sendable {
     }
   }
 
+  private var deadline: ContinuousClock.Instant? {
+    self.dueSince.withLock { $0 }.map { self.link.deadline(self.timeout, after: $0) }
+  }
+
   private func waitForTimeout() async throws {
     while true {
       // With nothing due, a deadline that is set now falls no earlier than this sleep ends.
-      let deadline = self.deadline.withLock { $0 }
-      try await Task.sleep(until: deadline ?? .now + self.timeout, clock: .continuous)
-      if let current = self.deadline.withLock({ $0 }), current <= .now { throw TimedOut() }
+      try await Task.sleep(until: self.deadline ?? .now + self.timeout, clock: .continuous)
+      if let current = self.deadline, current <= .now { throw TimedOut() }
     }
   }
 }

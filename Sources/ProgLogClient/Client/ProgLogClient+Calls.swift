@@ -7,15 +7,16 @@ extension ProgLogClient {
   ///
   /// - Parameters:
   ///   - requested: the offset asked for.
-  ///   - appends: how many records it appends.
+  ///   - appends: how many records it appends; 0 for another change, and nil if the caller need not learn of a lost answer.
   ///   - isRepeatable: if not, an attempt that may have had an effect is the last, and so each has all the time that is left.
   ///   - wait: the time for which the server may hold the call, beyond the timeout. Unless it is nil, an attempt is only given up
   ///     for another server.
+  ///   - isTimed: if not, an attempt has no timeout, and `call` must notice a silent server itself.
   ///   - onLostAnswer: runs after each failed attempt that may have had an effect.
   /// - Throws: ``ProgLogError``, or `CancellationError`.
   func routed<Result: Sendable>(
-    _ route: ServerDirectory.Route, requested: UInt64? = nil, appends records: Int = 0, isRepeatable: Bool = true,
-    wait: Duration? = nil, onLostAnswer: () -> Void = {},
+    _ route: ServerDirectory.Route, requested: UInt64? = nil, appends records: Int? = nil, isRepeatable: Bool = true,
+    wait: Duration? = nil, isTimed: Bool = true, onLostAnswer: () -> Void = {},
     _ call: @escaping @Sendable (Node, CallOptions) async throws -> Result
   ) async throws -> Result {
     let timeout = self.configuration.timeout + (wait ?? .zero)
@@ -28,28 +29,31 @@ extension ProgLogClient {
       do {
         node = try await self.cluster.node(for: route, since: attempts.start, until: attempts.end)
       } catch let error as ProgLogError {
-        throw attempts.isUncertain ? (last?.error ?? error).ofAppend(records: records) : error
+        let isAboutLastAttempt = attempts.isUncertain && records != nil && !error.isOfUnexpectedCluster
+        throw attempts.outcome(isAboutLastAttempt ? last?.error ?? error : error, appending: records)
       }
       let time = attempts.timeLeft(at: .now)
-      var options = self.streamOptions
-      options.timeout = time
+      let began = node.link.mark()
       let patience = route == .leader ? 1 : attempts.patience
       do {
-        return try await self.attempt(at: node, requested: requested, timeout: time) { [options] in
+        return try await self.attempt(at: node, requested: requested, timeout: time) {
           let tracker = CallTracker.current
           let isLeavable: @Sendable () -> Bool = { isRepeatable || tracker?.wasOpened == false }
-          return try await self.cluster.unlessHung(node, route, patience: patience, mayLeave: isLeavable) {
-            try await call(node, options)
+          return try await self.cluster.unlessHung(
+            node, route, timeout: isTimed ? time : nil, patience: patience, mayLeave: isLeavable
+          ) {
+            if isRepeatable { return try await call(node, self.callOptions) }
+            return try await node.link.keepingOpen { try await call(node, self.callOptions) }
           }
         }
       } catch let failure as CallFailure {
+        attempts.excuse(node.link.transit(since: began))
         let canGoOn = self.cluster.failed(node, failure.kind)
-        if failure.leavesOutcomeUnknown, !isRepeatable { throw failure.error.ofAppend(records: records) }
+        if failure.leavesOutcomeUnknown, !isRepeatable { throw failure.error.ofAppend(records: records ?? 0) }
         if failure.leavesOutcomeUnknown { onLostAnswer() }
         last = failure
         guard let pause = attempts.pause(after: failure, canGoOn: canGoOn, at: .now) else {
-          let error = self.lastError(failure)
-          throw attempts.isUncertain && records > 0 ? error.ofAppend(records: records) : error
+          throw attempts.outcome(self.lastError(failure), appending: records)
         }
         try await Task.sleep(for: pause)
       }
@@ -61,11 +65,12 @@ extension ProgLogClient {
   /// - Parameters:
   ///   - source: of the records.
   ///   - next: the offset that it goes on with.
+  ///   - follows: whether the stream waits at the log's end.
   ///   - group: of the connections.
   ///   - call: given how long it may wait for an answer that is due.
   /// - Throws: ``ProgLogError``, or `CancellationError`.
   func resuming(
-    _ source: RecordSource, from next: () -> UInt64, group: Int = 0,
+    _ source: RecordSource, from next: () -> UInt64, follows: Bool, group: Int = 0,
     _ call: (Node, CallOptions, _ answerTimeout: Duration) async throws -> Void
   ) async throws {
     var attempts = CallAttempts(
@@ -77,25 +82,25 @@ extension ProgLogClient {
       let route: ServerDirectory.Route = failures.prefersLeader && self.cluster.canReachLeader() ? .leader : .reader
       let node = try await self.cluster.node(
         for: route, since: attempts.start, until: attempts.end, group: group)
-      let began = ContinuousClock.now
+      let began = node.link.mark()
       do {
-        var options = self.streamOptions
-        options.timeout = attempts.answerTimeout
+        let time = attempts.answerTimeout
         let patience = attempts.patience
-        let log = try await self.attempt(at: node, requested: before, timeout: attempts.answerTimeout) { [options] in
-          try await self.cluster.unlessHung(node, .reader, patience: patience, mayLeave: { true }) {
-            try await self.extent(of: source, endingBefore: before, at: node, options)
+        let log = try await self.attempt(at: node, requested: before, timeout: time) {
+          try await self.cluster.unlessHung(node, .reader, timeout: time, patience: patience, mayLeave: { true }) {
+            try await self.extent(of: source, endingBefore: before, at: node, self.callOptions)
           }
         }
         if let log { throw ProgLogError.outOfRange(requested: before, range: log) }
-        return try await self.attempt(at: node, requested: before, timeout: attempts.answerTimeout) {
-          try await call(node, self.streamOptions, attempts.answerTimeout)
+        return try await self.attempt(at: node, requested: before, timeout: time) {
+          try await call(node, self.callOptions, time)
         }
       } catch let thrown as CallFailure {
         let failure = thrown.isBehind(next()) ? thrown.passing : thrown
         failures.note(at: .now)
+        attempts.excuse(node.link.transit(since: began))
         // One that waits at the log's end for longer than its own time-out was well until it failed.
-        if next() != before || .now - began > self.configuration.timeout {
+        if next() != before || follows && node.link.deadline(self.configuration.timeout, after: began) < .now {
           attempts.madeProgress(at: .now)
           self.cluster.succeeded(node)
         }
@@ -118,7 +123,7 @@ extension ProgLogClient {
     }
   }
 
-  var streamOptions: CallOptions {
+  var callOptions: CallOptions {
     var options = CallOptions.defaults
     options.maxResponseMessageBytes = self.configuration.maximumMessageBytes
     // The transport takes this one for the limit of answers (2.9), and its default is 4 MiB.

@@ -50,10 +50,9 @@ public final class ProgLogClient: Sendable {
     self.configuration = configuration
     let (work, addWork) = AsyncStream<Work>.makeStream()
     (self.work, self.addWork) = (work, addWork)
-    let pool = try ConnectionPool(
-      security: configuration.security, transport: Self.transportConfiguration(configuration),
-      closesWhenSilent: configuration.closesWhenSilent, pin: configuration.pin ?? ClusterPin()
-    ) { connection in addWork.yield(.connection(connection)) }
+    let pool = try ConnectionPool(configuration, transport: Self.transportConfiguration(configuration)) {
+      addWork.yield(.connection($0))
+    }
     self.cluster = Cluster(configuration, pool: pool) { addWork.yield(.loop($0)) }
   }
 
@@ -63,13 +62,15 @@ public final class ProgLogClient: Sendable {
     .defaults { transport in
       transport.http2.targetWindowSize = configuration.windowBytes
       transport.connection.keepalive = .init(
-        time: configuration.keepalive, timeout: configuration.timeout, allowWithoutCalls: false)
+        time: configuration.keepalive, timeout: max(configuration.timeout, Self.pingTimeout), allowWithoutCalls: false)
       // As long as a call's own pauses: gRPC's second would outlast them and every attempt fail on the same connection.
       transport.backoff.initial = max(configuration.backOff.initial, Self.shortestReconnect)
       transport.backoff.max = max(configuration.backOff.maximum, Self.shortestReconnect)
     }
   }
 
+  /// A ping waits behind the records, and the default window takes this long at 120 kbit/s. Calls notice a silent server themselves.
+  private static let pingTimeout = Duration.seconds(600)
   /// Between attempts to connect: a port that refuses must not be asked in a tight loop.
   private static let shortestReconnect = Duration.milliseconds(50)
 

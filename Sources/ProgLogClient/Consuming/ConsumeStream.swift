@@ -37,7 +37,7 @@ final class ConsumeStream<Position: ReadPosition>: Sendable {
   /// Behind the records that have been handed over.
   private let place: Mutex<Position>
 
-  /// The maximum size of one message, which must arrive whole within an attempt's timeout.
+  /// The maximum size of one message. A stream that breaks loses the one that it was receiving.
   private static var maximumMessageBytes: Int { 256 << 10 }
   /// Less makes a server send records one by one.
   private static var minimumMessageBytes: Int { 4 << 10 }
@@ -64,7 +64,7 @@ final class ConsumeStream<Position: ReadPosition>: Sendable {
     on node: Node, options: CallOptions, answerTimeout: Duration, questions: TailQuestions,
     reading source: RecordSource = .log, hasAlternative: @escaping @Sendable () -> Bool = { false }
   ) async throws {
-    let watch = ProgressWatch(timeout: answerTimeout)
+    let watch = ProgressWatch(timeout: answerTimeout, on: node.link)
     let end = TailWatch(node: node, timeout: self.configuration.attemptTimeout, questions: questions)
     try await watch.guarding {
       try await self.read(from: node, options: options, watch: watch, end: end)

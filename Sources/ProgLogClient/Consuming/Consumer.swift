@@ -105,7 +105,7 @@ extension ProgLogClient {
   ) async throws {
     let stream = ConsumeStream(self.configuration, from: position, follows: follow, records: records, share: share)
     let next = { stream.next }
-    try await self.resuming(source, from: next, group: group) { node, options, answerTimeout in
+    try await self.resuming(source, from: next, follows: follow, group: group) { node, options, answerTimeout in
       try await stream.run(
         on: node, options: options, answerTimeout: answerTimeout, questions: questions, reading: source
       ) {

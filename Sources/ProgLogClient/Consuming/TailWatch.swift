@@ -9,6 +9,7 @@ final class TailWatch: Sendable {
   private let timeout: Duration
   private let questions: TailQuestions
   private let lastHeard = Mutex(ContinuousClock.now)
+  private let hasMessage = Atomic(false)
 
   /// - Parameter questions: of all consumers that share them.
   init(node: Node, timeout: Duration, questions: TailQuestions) {
@@ -17,28 +18,37 @@ final class TailWatch: Sendable {
     self.questions = questions
   }
 
-  /// Something came.
+  /// A message of the stream came.
   func heard() {
     self.lastHeard.withLock { $0 = .now }
+    self.hasMessage.store(true, ordering: .relaxed)
   }
 
   /// Asks until the task is cancelled.
   ///
   /// - Parameter hasAlternative: if so, it also asks while records come, and whether the server keeps up with the
-  ///   leader. The answers wait behind the records, and so are late on a slow link.
+  ///   leader. The answers must then be in time although they wait behind the records, because the link to the leader may be faster.
   /// - Throws: when the server is not one to wait at.
   func run(reading source: RecordSource, hasAlternative: () -> Bool) async throws {
-    var lastAsked = ContinuousClock.now
+    var lastAsked = self.node.link.mark()
     while true {
-      let due = (hasAlternative() ? lastAsked : self.lastHeard.withLock { $0 }) + TailQuestions.interval
+      let due = (hasAlternative() ? lastAsked.time : self.lastHeard.withLock { $0 }) + TailQuestions.interval
       if due > .now {
         try await Task.sleep(until: due, clock: .continuous)
         continue
       }
-      try await self.questions.ask(self.node, timeout: self.timeout, forEndOf: hasAlternative() ? source : nil)
-      lastAsked = .now
-      self.heard()
+      do {
+        try await self.questions.ask(self.node, timeout: self.timeout, forEndOf: hasAlternative() ? source : nil)
+      } catch let error as RPCError where error.code == .deadlineExceeded && self.isInFirstMessage(since: lastAsked) {
+        // The slow link may be the client's own, and each server would then begin the same large record again.
+      }
+      lastAsked = self.node.link.mark()
+      self.lastHeard.withLock { $0 = .now }
     }
+  }
+
+  private func isInFirstMessage(since mark: Link.Mark) -> Bool {
+    !self.hasMessage.load(ordering: .relaxed) && self.node.link.transit(since: mark) >= self.timeout
   }
 }
 
@@ -84,7 +94,11 @@ final class TailQuestions: Sendable {
       return
     }
     do {
-      let servers = try await ServerQuestion.servers(of: node, timeout: timeout, tracker: CallTracker())
+      var options = CallOptions.defaults
+      options.timeout = source == nil ? nil : timeout
+      let servers = try await node.link.within(timeout) { [options] in
+        try await node.check.servers(options: options, tracker: CallTracker())
+      }
       let hasLeader = servers.contains(where: \.isLeader)
       let isAlone = self.answers.withLock { answers in
         let count = hasLeader ? 0 : (answers[key]?.withoutLeader ?? 0) + 1
@@ -95,7 +109,7 @@ final class TailQuestions: Sendable {
       if isAlone {
         throw RPCError(code: .unavailable, message: "it knows of no leader")
       }
-      if hasLeader, let source { try await Self.awaitEnd(of: source, at: node, timeout: timeout) }
+      if hasLeader, let source { try await Self.awaitEnd(of: source, at: node, options) }
     } catch {
       // Not when it is the one who asked that has ended.
       if !Task.isCancelled { self.answers.withLock { $0[key]?.failure = error } }
@@ -104,9 +118,7 @@ final class TailQuestions: Sendable {
   }
 
   /// A follower tells where the log ends only once it has all that the leader had.
-  private static func awaitEnd(of source: RecordSource, at node: Node, timeout: Duration) async throws {
-    var options = CallOptions.defaults
-    options.timeout = timeout
+  private static func awaitEnd(of source: RecordSource, at node: Node, _ options: CallOptions) async throws {
     do {
       _ = try await source.find(.latest, at: node, options)
     } catch let error as RPCError

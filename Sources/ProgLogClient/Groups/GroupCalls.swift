@@ -1,5 +1,6 @@
 import GRPCCore
 import ProgLogAPI
+import SwiftProtobuf
 import Synchronization
 
 /// The calls of a group's member. Each goes to the leader, and is repeated while its failures may pass.
@@ -26,9 +27,9 @@ struct GroupCalls: Sendable {
     message.rebalanceTimeoutMilliseconds = UInt32(clamping: configuration.processingTimeout.wholeMilliseconds)
     let (request, wait) = (message, JoinWait())
     do {
-      let response = try await self.call { node, _ in
+      let response = try await self.call(isTimed: false) { node, options in
         try await withThrowingTaskGroup(of: Log_V2_JoinResponse.self) { group in
-          group.addTask { try await node.members.join(request, options: self.client.streamOptions) }
+          group.addTask { try await node.members.join(request, options: options) }
           group.addTask { try await self.probe(node, wait) }
           defer { group.cancelAll() }
           guard let response = try await group.next() else { preconditionFailure("a group of two tasks has no result") }
@@ -52,15 +53,12 @@ struct GroupCalls: Sendable {
   /// Throws when the node no longer answers as the leader: a call that waits cannot tell that from a slow rebalance.
   private func probe(_ node: Node, _ wait: JoinWait) async throws -> Log_V2_JoinResponse {
     // Without a member it changes nothing.
-    var request = Log_V2_HeartbeatRequest()
-    request.group = self.group
+    let request = Log_V2_HeartbeatRequest.with { $0.group = self.group }
     let timeout = self.client.configuration.attemptTimeout
-    var options = self.client.streamOptions
-    options.timeout = timeout
     while true {
       try await Task.sleep(for: Self.probeInterval)  // A hung leader sends nothing, so it is asked.
       _ = try await self.client.attempt(at: node, requested: nil, timeout: timeout) {
-        try await node.members.heartbeat(request, options: options)
+        try await node.link.within(timeout) { try await node.members.heartbeat(request) }
       }
       wait.wasAnswered.store(true, ordering: .relaxed)
     }
@@ -115,9 +113,9 @@ struct GroupCalls: Sendable {
   }
 
   private func call<Response: Sendable>(
-    _ call: @escaping @Sendable (Node, CallOptions) async throws -> Response
+    isTimed: Bool = true, _ call: @escaping @Sendable (Node, CallOptions) async throws -> Response
   ) async throws -> Response {
-    try await self.client.routed(.leader) { node, options in
+    try await self.client.routed(.leader, isTimed: isTimed) { node, options in
       do {
         return try await call(node, options)
       } catch let error as RPCError where error.code == .unimplemented {

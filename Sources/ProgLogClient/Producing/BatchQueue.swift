@@ -210,6 +210,8 @@ struct BatchQueue<Value: Batchable>: Sendable {
       self.renumber(from: 0, as: self.identity.next)
       return (.goOn(afterPause: false), [])
     case .final where failure.reason == .producerFenced: return (.failed, self.fail(.fenced))
+    case .final where failure.error.isOfUnexpectedCluster && head.uncertainty == .real:
+      return (.failed, self.fail(.timedOut))
     case .sequenceGap where sent > 0: return (.failed, self.fail(.sequenceLost))
     case .final where failure.reason == .sequenceTooOld,
       .final where isFinal && head.uncertainty == .real && !failure.isOfMissingPartition:

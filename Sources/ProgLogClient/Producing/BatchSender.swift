@@ -242,6 +242,9 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
       return await self.stream(to: node, answerTimeout: answerTimeout)
     } catch is CancellationError {
       return (.goOn(afterPause: false), false)
+    } catch let error as ProgLogError where error.isOfUnexpectedCluster {
+      // The cluster was replaced, so no further stream can do better.
+      return (self.streamEnded(CallFailure(kind: .final, error: error, leavesOutcomeUnknown: false)), false)
     } catch {
       let failure = CallFailure(
         error, address: self.client.configuration.seeds[0], tls: nil, wasOpened: false, requested: nil, timeout: .zero)
@@ -253,13 +256,13 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
     to node: Node, answerTimeout: Duration
   ) async -> (AfterStream, wasSilent: Bool) {
     let answered = self.answered.load(ordering: .relaxed)
-    let watch = ProgressWatch(timeout: answerTimeout)
+    let watch = ProgressWatch(timeout: answerTimeout, on: node.link)
     do {
       try await self.client.attempt(at: node, requested: nil, timeout: answerTimeout) {
         try await watch.guarding {
           // Until the stream is there, too, the server is to do something.
           watch.expectAnswer()
-          try await Queue.stream(to: node, options: self.client.streamOptions) { writer in
+          try await Queue.stream(to: node, options: self.client.callOptions) { writer in
             watch.relax()
             while let request = await self.nextRequest() {
               if self.state.withLock({ $0.queue.inFlightCount }) == 1 { watch.expectAnswer() }

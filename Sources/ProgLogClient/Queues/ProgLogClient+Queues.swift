@@ -92,13 +92,8 @@ extension ProgLogClient {
     wait: Duration = .zero, onLostAnswer: () -> Void = {},
     _ call: @escaping @Sendable (Node, CallOptions) async throws -> Result
   ) async throws -> Result {
-    do {
-      return try await self.routed(.leader, wait: wait, onLostAnswer: onLostAnswer) { node, options in
-        try await ProgLogError.explainingMissingQueues { try await call(node, options) }
-      }
-    } catch ProgLogError.outcomeUnknown(_, let cause) {
-      // That error would send the caller to look for records in the log.
-      throw ProgLogError.unavailable(address: "the leader", cause: cause)
+    try await self.routed(.leader, wait: wait, onLostAnswer: onLostAnswer) { node, options in
+      try await ProgLogError.explainingMissingQueues { try await call(node, options) }
     }
   }
 }

@@ -1,10 +1,12 @@
 extension Cluster {
-  /// Runs a call, and cancels it if its server hangs while another could take it.
+  /// Runs a call, and cancels it if its server hangs while another could take it, or is silent for too long.
   ///
-  /// - Parameter mayLeave: whether the call may be given up at this moment.
+  /// - Parameters:
+  ///   - timeout: `nil`: none.
+  ///   - mayLeave: whether the call may be given up for another server at this moment.
   /// - Throws: what `call` throws, or ``ProgressWatch/TimedOut``.
   func unlessHung<Result: Sendable>(
-    _ node: Node, _ route: Route, patience: Int, mayLeave: @escaping @Sendable () -> Bool,
+    _ node: Node, _ route: Route, timeout: Duration?, patience: Int, mayLeave: @escaping @Sendable () -> Bool,
     _ call: @escaping @Sendable () async throws -> Result
   ) async throws -> Result {
     try await withThrowingTaskGroup(of: Result.self) { group in
@@ -14,6 +16,12 @@ extension Cluster {
         if patience > 1 { try await Task.sleep(for: self.configuration.suspicionDelay * (patience - 1)) }
         try await self.awaitHang(of: node, route, while: mayLeave)
         throw ProgressWatch.TimedOut()
+      }
+      if let timeout {
+        group.addTask {
+          try await node.link.sleep(for: timeout)
+          throw ProgressWatch.TimedOut()
+        }
       }
       defer { group.cancelAll() }
       guard let result = try await group.next() else { preconditionFailure("a call to \(node.address) has no task") }
@@ -29,8 +37,11 @@ extension Cluster {
   func awaitHang(of node: Node, _ route: Route, while isWaiting: () -> Bool) async throws {
     var pause = self.configuration.suspicionDelay
     while true {
-      try await Task.sleep(for: pause)
+      // A reader stays while its records come. A leader that has a successor is of no use, whatever still moves.
+      if route == .reader { try await node.link.sleep(for: pause) } else { try await Task.sleep(for: pause) }
       pause = self.configuration.suspicionDelay
+      // The connection would be closed by now, but for a call that cannot leave it.
+      if node.link.isGivenUp, isWaiting() { return }
       guard isWaiting(), let answer = await self.answerAhead(of: node.address) else { continue }
       let hasSuccessor = ClusterServer.successor(of: node.address, among: answer.servers) != nil
       if route == .reader || hasSuccessor, isWaiting() { return }

@@ -47,12 +47,13 @@ final class Cluster: Sendable {
   ///
   /// - Parameter group: of the connection.
   /// - Throws: ``ProgLogError/deadlineExceeded(waitingFor:timeout:)`` with what it waited for, ``ProgLogError/unreachable``
-  ///   when no server is found in the time for that, or `CancellationError`.
+  ///   when no server is found in the time for that, ``ProgLogError/server(_:)`` if the cluster was replaced, or `CancellationError`.
   func node(for route: Route, since start: Instant, until end: Instant, group: Int = 0) async throws -> Node {
     while true {
       try Task.checkCancellation()
       let seen = self.changes.count
       let now = Instant.now
+      try self.checkReplacement()
       if let way = self.way(for: route, at: now) { return try self.node(on: way, for: route, group: group) }
       guard now < end else {
         throw self.absenceError(of: route, after: end - start)
@@ -113,7 +114,15 @@ final class Cluster: Sendable {
   }
 
   private func question(known: Set<NodeAddress>, timeout: Duration) -> ServerQuestion {
-    ServerQuestion(pool: self.pool, known: known, seeds: self.configuration.seeds, timeout: timeout)
+    let ownAddresses = self.state.withLock { $0.directory.ownAddresses }
+    return ServerQuestion(pool: self.pool, known: known, ownAddresses: ownAddresses, timeout: timeout)
+  }
+
+  private func checkReplacement() throws(ProgLogError) {
+    guard let error = self.state.withLock({ $0.discovery.replacement }) else { return }
+    // The address may yet lead to the cluster again.
+    self.refresh()
+    throw error
   }
 
   /// A cluster that was replaced does not come back, so the caller must not take its absence for a time-out and try again.
@@ -136,7 +145,7 @@ final class Cluster: Sendable {
         switch state.discovery.failure?.cause {
         case nil: ""
         case .deadlineExceeded: " (no answer yet)"
-        case let cause?: " (\(cause))"
+        case let error?: " (\(error.cause))"
         }
       if state.directory.servers.isEmpty {
         let seeds = state.directory.seeds.map(\.description).joined(separator: ", ")
@@ -199,6 +208,7 @@ final class Cluster: Sendable {
     while true {
       if case .success(let answer) = await self.ask(until: end) { return answer.servers }
       try Task.checkCancellation()
+      try self.checkReplacement()
       try self.checkDiscovery(since: start, at: .now)
       guard .now < end else {
         throw self.absenceError(of: .reader, after: end - start)
@@ -247,8 +257,8 @@ final class Cluster: Sendable {
         }
         let alone = ProgLogError.unavailable(
           address: answer.teller.address.description, cause: "it is not in a cluster")
-        state.discovery.asked(failure: answer.servers.isEmpty ? Discovery.Failure(cause: alone) : nil)
-      case .failure(let failure): state.discovery.asked(failure: failure)
+        state.discovery.asked(failure: answer.servers.isEmpty ? Discovery.Failure(cause: alone) : nil, at: .now)
+      case .failure(let failure): state.discovery.asked(failure: failure, at: .now)
       }
       let hasChanged = state.directory.generation != before
       state.schedule.asked(at: .now, changed: hasChanged)

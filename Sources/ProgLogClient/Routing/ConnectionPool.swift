@@ -12,6 +12,7 @@ struct Node: Sendable {
   /// `nil`: plaintext.
   let tls: ServerTLS?
   let check: ClusterCheck
+  let link: Link
   /// The server was not chosen for its role, but because it is within reach.
   var isDetour = false
   /// The address may be a balancer's, so another connection may reach another member.
@@ -40,8 +41,11 @@ final class ConnectionPool: Sendable {
     var address: NodeAddress
     /// `nil`: the address's host.
     var serverName: String?
-    /// The connection group, for streams that read partitions; all other calls use 0. See ``PartitionStreams``.
+    /// The connection group, for streams that read partitions; other calls use 0. See ``PartitionStreams``.
     var group = 0
+
+    /// The group of a connection that carries only questions about the servers.
+    static let questionGroup = -1
   }
 
   private struct State {
@@ -54,21 +58,23 @@ final class ConnectionPool: Sendable {
   private let security: ClientSecurity
   private let transport: HTTP2ClientTransport.Posix.Config
   private let closesWhenSilent: Bool
+  private let maximumMessageBytes: Int
   private let run: @Sendable (Node.Connection) -> Void
   private let state: Mutex<State>
 
   /// - Parameter run: is given each new connection, to run it until it has ended.
   /// - Throws: ``ProgLogError/invalidTLS(file:reason:)``.
   init(
-    security: ClientSecurity, transport: HTTP2ClientTransport.Posix.Config, closesWhenSilent: Bool, pin: ClusterPin,
+    _ configuration: ClientConfiguration, transport: HTTP2ClientTransport.Posix.Config,
     run: @escaping @Sendable (Node.Connection) -> Void
   ) throws(ProgLogError) {
-    self.security = security
+    self.security = configuration.security
     self.transport = transport
-    self.closesWhenSilent = closesWhenSilent
-    self.pin = pin
+    self.closesWhenSilent = configuration.closesWhenSilent
+    self.maximumMessageBytes = configuration.maximumMessageBytes
+    self.pin = configuration.pin ?? ClusterPin()
     self.run = run
-    self.state = Mutex(State(material: try security.material()))
+    self.state = Mutex(State(material: try configuration.security.material()))
   }
 
   /// - Throws: ``ProgLogError/invalidTLS(file:reason:)``, or ``ProgLogError/closed``.
@@ -81,13 +87,18 @@ final class ConnectionPool: Sendable {
         config.http2.targetWindowSize = min(
           config.http2.targetWindowSize, PartitionStreams.windowBytes(of: target.group))
       }
+      let link = Link(maximumBytes: self.maximumMessageBytes + self.transport.http2.targetWindowSize)
+      let isSecure = state.material != nil
+      config.channelDebuggingCallbacks.onCreateTCPConnection = { [closesWhenSilent] in
+        link.attach(to: $0, isSecure: isSecure, closesWhenSilent: closesWhenSilent)
+      }
       do throws(ProgLogError) {
         let transport = try self.security.transport(
           to: target.address, serverName: target.serverName, material: state.material, config: config,
-          closesWhenSilent: self.closesWhenSilent)
+          closesWhenSilent: false)
         let (connection, check) = ClusterCheck.connection(
           over: transport, pin: self.pin, interceptors: self.security.interceptors)
-        let node = Node(address: target.address, connection: connection, tls: transport.tls, check: check)
+        let node = Node(address: target.address, connection: connection, tls: transport.tls, check: check, link: link)
         state.nodes[target] = node
         return .success((node, true))
       } catch {
@@ -96,7 +107,18 @@ final class ConnectionPool: Sendable {
     }
     let (node, isNew) = try result.get()
     if isNew { self.run(node.connection) }
-    return node
+    guard node.link.isGivenUp else { return node }
+    self.discard(node)
+    return try self.node(at: target)
+  }
+
+  /// The usual connection, or a second one while that is busy. A question would wait behind the records there until another server's
+  /// answer cancels it, and SwiftNIO can then take its late answer for an error of the whole connection.
+  func nodeForQuestion(at target: Target) throws(ProgLogError) -> Node {
+    let usual = try self.node(at: target)
+    guard usual.link.isBusy else { return usual }
+    return try self.node(
+      at: Target(address: target.address, serverName: target.serverName, group: Target.questionGroup))
   }
 
   /// Gives up a connection on which nothing came: one whose peer is gone without a word would swallow the next calls too.

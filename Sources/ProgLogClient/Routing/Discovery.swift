@@ -1,4 +1,4 @@
-/// The search for a first server: how long to wait for an answer, and when to give up early. A value without clock.
+/// The search for a server that answers: how long to wait for an answer, and when to give up early. A value without clock.
 struct Discovery: Sendable {
   /// Why a question about the servers got no answer.
   struct Failure: Error {
@@ -11,6 +11,11 @@ struct Discovery: Sendable {
   private let limit: Duration?
   private let timeout: Duration
   private let attemptTimeout: Duration
+  private let replacementDelay: Duration
+  /// Since then only another cluster has answered.
+  private var foreignSince: ContinuousClock.Instant?
+  /// Set once that has lasted for so long that the cluster counts as replaced.
+  private(set) var replacement: ProgLogError?
   /// The failure of the last query; `nil` once an answer has named the servers.
   private(set) var failure: Failure?
   /// How long the next question may take. It doubles after each time-out, or a server that needs more than one attempt's time
@@ -21,12 +26,15 @@ struct Discovery: Sendable {
     self.limit = configuration.discoveryTimeout
     self.timeout = configuration.timeout
     self.attemptTimeout = configuration.attemptTimeout
+    self.replacementDelay = configuration.replacementDelay
     self.answerTimeout = configuration.attemptTimeout
   }
 
   /// - Parameter failure: `nil` if the answer named servers.
-  mutating func asked(failure: Failure?) {
+  mutating func asked(failure: Failure?, at now: ContinuousClock.Instant) {
     self.failure = failure
+    self.foreignSince = failure?.cause.isOfUnexpectedCluster == true ? self.foreignSince ?? now : nil
+    self.replacement = self.foreignSince.flatMap { now - $0 >= self.replacementDelay ? failure?.cause : nil }
     self.answerTimeout = failure?.hasTimedOut == true ? min(self.answerTimeout * 2, self.timeout) : self.attemptTimeout
   }
 

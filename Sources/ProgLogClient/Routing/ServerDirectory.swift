@@ -78,6 +78,12 @@ struct ServerDirectory: Sendable {
     Set(self.servers + self.seeds + [self.leader, self.entry?.address].compactMap(\.self))
   }
 
+  /// The seeds, and the advertised addresses at which the cluster has answered.
+  var ownAddresses: Set<NodeAddress> {
+    let proven = self.contacts.filter { if case .unproven = $0.value { false } else { true } }
+    return Set(self.seeds).union(proven.keys)
+  }
+
   /// Whether an advertised address leads to several members, as that of a balancer does.
   func isShared(_ address: NodeAddress) -> Bool { self.shared.contains(address) || self.repeated.contains(address) }
 

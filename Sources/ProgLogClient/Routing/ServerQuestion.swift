@@ -24,7 +24,8 @@ struct ServerQuestion: Sendable {
   let pool: ConnectionPool
   /// Servers that have been told of: they are asked over the connection that they have, whatever their names stand for.
   let known: Set<NodeAddress>
-  let seeds: [NodeAddress]
+  /// The addresses that are meant to lead to this cluster: the seeds, and those at which it has answered.
+  let ownAddresses: Set<NodeAddress>
   /// For each one that is asked.
   let timeout: Duration
 
@@ -95,14 +96,18 @@ struct ServerQuestion: Sendable {
 
   private func ask(_ target: ConnectionPool.Target, mayRepeat: Bool = true) async -> Event {
     let tracker = CallTracker()
-    let isSeed = target.serverName != nil || self.seeds.contains(target.address)
+    let isOwn = target.serverName != nil || self.ownAddresses.contains(target.address)
     var asked: Node?
     do {
-      let node = try self.pool.node(at: target)
+      let node = try self.pool.nodeForQuestion(at: target)
       asked = node
       let servers = try await tracker.ensuringCancellation(
         by: { self.pool.discard(node) },
-        { try await Self.servers(of: node, timeout: self.timeout, tracker: tracker) })
+        {
+          try await node.link.within(self.timeout) {
+            try await node.check.servers(options: .defaults, tracker: tracker)
+          }
+        })
       // Behind a balancer, a new connection may reach a member that knows more.
       let isOfOneMember = servers.count { $0.address == target.address.description } == 1
       if !isOfOneMember, !servers.contains(where: \.isLeader) { self.pool.discard(node) }
@@ -110,15 +115,15 @@ struct ServerQuestion: Sendable {
     } catch {
       if let asked, !Task.isCancelled {
         // Another call has given the connection up, and that says nothing about the server.
-        if mayRepeat, !self.pool.holds(asked), (error as? RPCError)?.code != .deadlineExceeded {
+        if mayRepeat, !self.pool.holds(asked), !(error is ProgressWatch.TimedOut) {
           return await self.ask(target, mayRepeat: false)
         }
         // The connection may be dead, or lead elsewhere than the next one would.
         self.pool.discard(asked)
       }
       let address = target.address.description
-      // Advertised addresses may well mean other machines here. Only a seed can show that the cluster was replaced.
-      if !isSeed, let problem = UnexpectedCluster.explanation(of: error) {
+      // Advertised addresses may well mean other machines here. Only its own can show that the cluster was replaced.
+      if !isOwn, let problem = UnexpectedCluster.explanation(of: error) {
         return .failure(.unreachable(address: address, cause: problem))
       }
       return .failure(
@@ -126,12 +131,5 @@ struct ServerQuestion: Sendable {
           error, address: address, tls: asked?.tls, wasOpened: tracker.wasOpened, requested: nil, timeout: self.timeout)
       )
     }
-  }
-
-  /// Asks one server.
-  static func servers(of node: Node, timeout: Duration, tracker: CallTracker) async throws -> [ClusterServer] {
-    var options = CallOptions.defaults
-    options.timeout = timeout
-    return try await node.check.servers(options: options, tracker: tracker)
   }
 }

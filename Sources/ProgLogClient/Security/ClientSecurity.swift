@@ -136,6 +136,7 @@ extension ClientSecurity {
   /// - Parameters:
   ///   - serverName: by which the caller knows the server, when that is not the address's host.
   ///   - material: `nil` for plaintext.
+  ///   - closesWhenSilent: if so, that takes the place of the configuration's callback for new sockets.
   /// - Throws: ``ProgLogError/invalidTLS(file:reason:)`` for what TLS does not take.
   func transport(
     to address: NodeAddress, serverName: String?, material: TLSMaterial?, config: HTTP2ClientTransport.Posix.Config,

@@ -32,7 +32,7 @@ extension ProgLogClient {
       // No topic has such a partition, so the server refuses it.
       $0.offsets = Dictionary(offsets.map { (UInt32(exactly: $0) ?? .max, $1) }) { $1 }
     }
-    _ = try await self.routed(.leader) { node, options in
+    _ = try await self.routed(.leader, appends: 0) { node, options in
       try await ProgLogError.explainingMissingTopics { try await node.groups.commitOffsets(request, options: options) }
     }
   }
@@ -59,7 +59,7 @@ extension ProgLogClient {
 
   package func deleteGroup(_ name: String) async throws {
     let request = Proglog_Admin_V1_DeleteGroupRequest.with { $0.name = name }
-    _ = try await self.routed(.leader) { node, options in
+    _ = try await self.routed(.leader, appends: 0) { node, options in
       try await ProgLogError.explainingMissingTopics { try await node.groups.deleteGroup(request, options: options) }
     }
   }

@@ -26,6 +26,7 @@ export function rememberTotals(topics) {
 export function health({ value: state, error }) {
   if (error) return ["bad", "No answer"];
   if (!state) return ["", "Asking the servers …"];
+  if (state.replacement) return ["bad", "The cluster was replaced"];
   if (state.cluster) {
     const { working, problems, leader } = state.cluster;
     if (!working) return ["bad", "Not working"];

@@ -5,7 +5,8 @@ import { watch } from "./api.js";
 import { backupsView } from "./backups.js";
 import { clusterView, health, rememberState, rememberTotals } from "./cluster.js";
 import { deletedView } from "./deleted.js";
-import { address, button, currentRoute, empty, h, link, shareButton, update } from "./dom.js";
+import { address, button, currentRoute, empty, h, link, notice, shareButton, update } from "./dom.js";
+import { sentence } from "./format.js";
 import { groupView, groupsView, rememberGroups } from "./groups.js";
 import { mirrorView, mirrorsView } from "./mirrors.js";
 import { queueView, queuesView } from "./queues.js";
@@ -57,7 +58,7 @@ function draw() {
     h("header", null,
       h("div", { class: "grow" }, isItem && link([area], areas.get(area)[0]), h("div", { class: "row" }, h("h1", null, view.title), view.marks?.())),
       h("div", { class: "row" }, shareButton(currentRoute), state?.allowsChanges && view.changes?.())),
-    view.render(),
+    state?.replacement ? notice("bad", h("strong", null, "The cluster was replaced. "), sentence(state.replacement)) : view.render(),
   ]);
 }
 

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+import urllib.request
 
 import grpc
 
@@ -133,6 +134,20 @@ class TwoClusters(Case):
         self.network.close_connections()
         self.assertNotEqual(consumer.process.wait(TIMEOUT), 0)
         self.assertRegex(consumer.output(), rf"^ours\n.*{MAPPED}: it belongs to cluster .* restart the client")
+
+    def test_the_console_says_that_its_address_has_changed_hands(self):
+        console = self.background("console", "--addr", MAPPED, "--timeout=1")
+        console.await_output("\n")
+
+        def state():
+            with self.network.inside(), urllib.request.urlopen(f"{console.output().split()[0]}state") as answer:
+                return json.load(answer)
+
+        eventually("it shows the cluster", lambda: "cluster" in state())
+        self.network.forward(MAPPED, rpc(self.other))
+        self.network.close_connections()
+        replacement = eventually("it notices", lambda: state().get("replacement"))
+        self.assertRegex(replacement, f"{MAPPED}: it belongs to cluster .* restart the client")
 
     def test_a_node_refuses_calls_for_other_destinations(self):
         with grpc.insecure_channel(rpc(self.other)) as channel:
@@ -326,6 +341,15 @@ class Followers(Case):
     def test_a_consumer_leaves_a_follower_behind_a_slow_link(self):
         self.network.rates[self.advertised] = 20_000
         self.assert_leaves(*(os.urandom(10_000).hex() for _ in range(100)))
+
+    def test_a_consumer_finishes_its_first_record_before_it_leaves(self):
+        self.consumer.kill()
+        value = os.urandom(450_000).hex()
+        self.logctl("produce", "--topic", self.topic, input=value)
+        self.network.rates[self.advertised] = len(value) // LEAVES_WITHIN
+        start = time.monotonic()
+        self.assertEqual(self.logctl("consume", "--topic", self.topic, "--from=1", "--follow", "-n1"), f"{value}\n")
+        self.assertGreater(time.monotonic() - start, LEAVES_WITHIN - 2, "it began the record again at the leader")
 
     def test_a_consumer_leaves_a_follower_that_it_cannot_reach(self):
         self.network.drop(self.advertised)

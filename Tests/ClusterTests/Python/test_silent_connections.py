@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import SMALL_FILES, Logd, Program, eventually, tls_flags
+from cluster import SMALL_FILES, TIMEOUT, Logd, Program, eventually, tls_flags
 from kafka_cluster import STEADY_LEADER, USUAL_PORTS, count_voters
 from kafka_support import run
 from programs import LOGCTL, LOGD
@@ -146,6 +146,38 @@ class Members(Case):
         self.read_answers(full, unread)
         self.ask(full)
         self.ask(idle)
+
+
+class Pauses(Case):
+    # Longer than a silent connection is kept, and than the check that follows.
+    PAUSE_MILLISECONDS = 7000
+
+    def longest_silence(self, program):
+        program.check()
+        sockets = run("ss", "-HOtnpi", "state", "established").splitlines()
+        own = [line for line in sockets if f"pid={program.process.pid}," in line]
+        return max((int(time) for line in own for time in re.findall(r"lastack:(\d+)", line)), default=0)
+
+    def test_calls_that_cannot_be_repeated_wait_for_their_timeout(self):
+        address = self.start(Logd(LOGD, self.folder, "n1", SMALL_FILES, "--bootstrap")).await_serving()["rpc"]
+        options = ("--addr", address, f"--timeout={TIMEOUT}")
+        run(LOGCTL, "topics", "create", "orders", *options)
+        # The pause begins with the request, which has this word.
+        rule = ("INPUT", "-p", "tcp", "-m", "string", "--algo", "bm", "--string", "paused", "-j", "DROP")
+        run("iptables", "-w", "-A", *rule)
+        commands = [("append", "--topic=orders", "paused"), ("topics", "create", "paused")]
+        programs = [
+            self.start(Program(self.folder / f"{words[0]}.log", LOGCTL, *words, *options)) for words in commands
+        ]
+        eventually(
+            "the pause has lasted",
+            lambda: all(self.longest_silence(program) > self.PAUSE_MILLISECONDS for program in programs),
+            every=0.25,
+        )
+        run("iptables", "-w", "-D", *rule)
+        for program in programs:
+            self.assertEqual(program.process.wait(TIMEOUT), 0, program.output())
+        self.assertEqual(run(LOGCTL, "consume", "--topic=orders", *options), "paused\n")
 
 
 class Services(Case):
