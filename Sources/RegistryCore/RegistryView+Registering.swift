@@ -163,6 +163,11 @@ extension RegistryView {
   private func match(
     of given: SchemaDefinition, among versions: [SchemaSubject.Version], _ request: RegistryRequest
   ) throws -> SchemaSubject.Version? {
+    if given.format == .protobuf, request.flag("normalize"),
+      let same = try versions.last(where: { try hasIndexesOfNormalizingJava(given, definition($0.id)) })
+    {
+      return same
+    }
     let normalized = request.flag("normalize") || table.normalizes(request.subject)
     if let same = try versions.last(where: { try isSame(given, as: definition($0.id), normalized: normalized) }) {
       return same
@@ -190,6 +195,14 @@ extension RegistryView {
     let form = try form(of: given, style)
     // A stored schema that this release cannot parse must not stop its subject.
     return (try? self.form(of: known, style))?.matches(form) == true
+  }
+
+  /// Whether the known version has the message indexes that Java's serializer writes after it has sent the given one.
+  private func hasIndexesOfNormalizingJava(_ given: SchemaDefinition, _ known: SchemaDefinition) -> Bool {
+    guard known.format == .protobuf, Set(given.references) == Set(known.references),
+      let form = try? form(of: given, .normalizedByJava)
+    else { return false }
+    return (try? self.form(of: known, .normalized))?.matches(form) == true
   }
 
   private func form(of definition: SchemaDefinition, _ style: CanonicalForm.Style) throws -> CanonicalForm {

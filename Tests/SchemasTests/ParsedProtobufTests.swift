@@ -58,6 +58,17 @@ struct ParsedProtobufTests {
     }
   }
 
+  @Test(arguments: [CanonicalForm.Style.plain, .normalized, .java])
+  func textsWhoseIndexesDifferAreDifferentSchemas(style: CanonicalForm.Style) throws {
+    let entry = "repeated AEntry a = 1; message AEntry { option map_entry = true; int32 key = 1; int32 value = 2; }"
+    let ofMap = try schema("map<int32, int32> a = 1; message N {}").canonicalForm(style)
+    let shifted = try schema("\(entry) message N {}")
+    #expect(try !shifted.canonicalForm(style).matches(ofMap))
+    #expect(try schema("message N {} \(entry)").canonicalForm(style).matches(ofMap))
+    let descriptor = try ParsedSchema(.protobuf, shifted.text(serialized: true))
+    #expect(try descriptor.canonicalForm(style).matches(shifted.canonicalForm(style)))
+  }
+
   @Test func aTypeNeedsItsImport() throws {
     func parse(_ middle: String) throws -> ParsedSchema {
       try ParsedSchema(

@@ -3,10 +3,7 @@ import SwiftProtobuf
 /// Writes a linked descriptor as a .proto file. Messages keep their order, because records name them by position.
 struct ProtoPrinter {
   enum Style {
-    /// A map's entry is spelled out if it comes before another message, whose index would otherwise change.
     case faithful
-    /// Every map is written as `map<,>`.
-    case canonical
     /// Oneofs follow the other fields too, and public imports the others, as Java's serializer writes them.
     case java
     /// Imports, fields, the values of enums and what is reserved are sorted too.
@@ -19,14 +16,18 @@ struct ProtoPrinter {
   private static let scalarNames = Dictionary(uniqueKeysWithValues: ProtoParser.scalars.map { ($1, $0) })
 
   private let style: Style
+  private let keepsIndexes: Bool
   private let syntax: String
   private var level = 0
   private(set) var text = ""
   /// The bytes of the options that the text lacks, after their place in it.
   private(set) var customOptions: [String] = []
 
-  init(_ file: FileDescriptor, style: Style) throws {
+  /// - Parameter keepsIndexes: whether a map's entry is spelled out if it comes before another message, whose index
+  ///   would otherwise change. If not, every map is written as `map<,>`.
+  init(_ file: FileDescriptor, style: Style, keepsIndexes: Bool = true) throws {
     self.style = style
+    self.keepsIndexes = keepsIndexes
     syntax = file.syntax.isEmpty ? "proto2" : file.syntax
     let edition = ProtoParser.editions.first { syntax == "editions" && $0.value == file.edition }
     line(edition.map { "edition = \"\($0.key)\";" } ?? "syntax = \(ProtoLiteral.quoted(syntax.utf8));")
@@ -56,7 +57,7 @@ struct ProtoPrinter {
     write(reserved: message.reservedName)
     let ownGroups = Set(message.field.filter { $0.type == .group }.map(\.typeName))
     let groups = ownGroups.union(message.extension.filter { $0.type == .group }.map(\.typeName))
-    let lastSpelled = style == .faithful ? message.nestedType.lastIndex { !$0.options.mapEntry } : nil
+    let lastSpelled = keepsIndexes ? message.nestedType.lastIndex { !$0.options.mapEntry } : nil
     var implied = Implied()
     var spelled: [(name: String, message: MessageDescriptor)] = []
     for (index, nested) in message.nestedType.enumerated() {

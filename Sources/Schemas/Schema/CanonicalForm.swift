@@ -1,9 +1,13 @@
-/// A schema without the accidents of its spelling. Its format and its references are not part of it.
+/// A schema without the accidents of its spelling. Its format and its references are not part of it. Protobuf's message
+/// indexes are, because records name their type by them.
 package struct CanonicalForm: Sendable {
   package enum Style: Sendable {
     case plain
     /// Everything whose order has no meaning is sorted.
     case normalized
+    /// The same, with the message indexes that Java's serializer writes when it normalizes: it sends a text that spells
+    /// out the entries of maps, and does not count them.
+    case normalizedByJava
     /// A schema keeps this form when Java's serializers read and write it. For Avro, it includes the references.
     case java
   }

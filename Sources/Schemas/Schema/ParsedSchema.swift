@@ -105,15 +105,21 @@ package final class ParsedSchema: Sendable {
 
   package func canonicalForm(_ style: CanonicalForm.Style = .plain) throws -> CanonicalForm {
     if case .protobuf(let file) = definition {
-      let printer = try ProtoPrinter(
-        file.descriptor, style: style == .normalized ? .normalized : style == .java ? .java : .canonical)
+      let printer =
+        switch style {
+        case .plain: try ProtoPrinter(file.descriptor, style: .faithful)
+        case .java: try ProtoPrinter(file.descriptor, style: .java)
+        case .normalized: try ProtoPrinter(file.descriptor, style: .normalized)
+        case .normalizedByJava:
+          try ProtoPrinter(file.descriptor, style: .normalized, keepsIndexes: file.writtenOptions == nil)
+        }
       return CanonicalForm(
         text: printer.text, customOptions: file.writtenOptions ?? printer.customOptions,
         isOfDescriptor: file.writtenOptions == nil)
     }
     let json = try ExactJSON(parsing: Array(source.utf8), allowsComments: true)
     if format == .json {
-      let form = style == .java ? JSONCanonicalForm.form(of: json) : style == .normalized ? json.sorted : json
+      let form = style == .java ? JSONCanonicalForm.form(of: json) : style == .plain ? json : json.sorted
       return CanonicalForm(text: form.text)
     }
     // A form that still names foreign types equals that of no schema without references.
