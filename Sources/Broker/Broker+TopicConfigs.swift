@@ -23,6 +23,9 @@ extension Broker {
   /// The cluster's value of `max.message.bytes`.
   package var largestBatch: String { "\(catalog.batchLimits.maximumBatchBytes - RecordBatch.topicOverheadBytes)" }
 
+  /// The highest `max.message.bytes` that a topic can have.
+  package var highestBatchLimit: Int { catalog.batchLimits.largestTopicBatchBytes }
+
   /// A write needs a quorum of the voters, whatever a topic was given.
   package var quorum: Int { cluster.nodeStatus.configuration?.quorum ?? 1 }
 }

@@ -26,22 +26,70 @@ package struct HTTPAnswers: Sendable {
 
   /// RFC 1952, 2.3.1.
   private static let gzipMagic: [UInt8] = [0x1F, 0x8B]
+  /// For the JSON around the records.
+  private static let envelopeBytes = 4096
 
   /// Base64 makes four bytes of three, and JSON up to six of one byte of text; the rest is for the JSON around it. A batch of many
   /// small records runs into this limit before it runs into its own.
   func maximumBodyBytes(_ values: HTTPValues) -> Int {
     let bytes = max(batchLimits.maximumRecordBytes, batchLimits.maximumBatchBytes)
-    return (values == .text ? 6 * bytes : (bytes + 2) / 3 * 4) + 4096
+    return values == .text ? 6 * bytes + Self.envelopeBytes : Self.bodyBytes(forBase64: bytes)
   }
+
+  /// The same for one request: a topic in its path may allow more. Only a body that can be too large waits for the topic.
+  func maximumBodyBytes(_ values: HTTPValues, of request: Request) async throws -> Int {
+    let usual = maximumBodyBytes(values)
+    if let length = request.headers[.contentLength].flatMap({ Int($0) }), length <= usual { return usual }
+    return max(usual, try await maximumBodyBytes(ofTopicIn: request))
+  }
+
+  private func maximumBodyBytes(ofTopicIn request: Request) async throws -> Int {
+    let path = request.uri.path.split(separator: "/")
+    guard path.count >= 2, path[0] == "topics" else { return 0 }
+    let setting: UInt64? = try await broker.perform { [broker, name = String(path[1])] done in
+      done(.success(broker.catalog.lookUp(name)?.settings.maximumBatchBytes))
+    }
+    return Self.bodyBytes(forBase64: batchLimits.raised(to: setting).maximumBatchBytes)
+  }
+
+  private static func bodyBytes(forBase64 bytes: Int) -> Int { (bytes + 2) / 3 * 4 + envelopeBytes }
 
   /// - Parameter values: how the body has them; nil: as the server is set.
   func body(_ request: Request, _ context: APIRequestContext, values: HTTPValues? = nil) async throws -> ByteBuffer {
-    let maximumBodyBytes = maximumBodyBytes(values ?? self.values)
+    let usualBytes = maximumBodyBytes(values ?? self.values)
+    let body = try await expandedBody(request, context, values: values ?? self.values)
+    // Each value takes far more memory once it is decoded, so a topic's limit allows for larger values, not for more.
+    let maximumValues = usualBytes / 2
+    if body.readableBytes > usualBytes, Self.valueCount(inJSON: body) > maximumValues {
+      throw RecordMessages.BadBody(description: "the body has more than \(maximumValues) JSON values: split it")
+    }
+    return body
+  }
+
+  /// Counts the objects and the commas between values, without checking the syntax.
+  private static func valueCount(inJSON body: ByteBuffer) -> Int {
+    body.withUnsafeReadableBytes { bytes in
+      var count = 0
+      var isInString = false
+      var isEscaped = false
+      for byte in bytes {
+        if byte == UInt8(ascii: "\""), !isEscaped { isInString.toggle() }
+        isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
+        if !isInString, byte == UInt8(ascii: "{") || byte == UInt8(ascii: ",") { count += 1 }
+      }
+      return count
+    }
+  }
+
+  private func expandedBody(
+    _ request: Request, _ context: APIRequestContext, values: HTTPValues
+  ) async throws -> ByteBuffer {
+    var maximumBodyBytes = try await maximumBodyBytes(values, of: request)
     let body = try await rawBody(request, context, maximumBytes: maximumBodyBytes)
+    // Whatever the headers say, which are as often wrong: no JSON begins like that.
+    guard body.readableBytesView.starts(with: Self.gzipMagic) else { return body }
+    maximumBodyBytes = max(maximumBodyBytes, try await self.maximumBodyBytes(ofTopicIn: request))
     do {
-      // Whatever the headers say, which are as often wrong: no JSON begins like that.
-      let isCompressed = body.readableBytesView.starts(with: Self.gzipMagic)
-      guard isCompressed else { return body }
       let expanded = try Gzip.decompress(body, maximumBytes: maximumBodyBytes)
       context.channel?.triggerUserOutboundEvent(HeldBytesHandler.Event.expanded(expanded.readableBytes), promise: nil)
       return expanded
@@ -151,7 +199,7 @@ package struct HTTPAnswers: Sendable {
     case .denied, .noAccessRule: .forbidden
     case .overLimit: .tooManyRequests
     case .batch(.overTopicLimit): .contentTooLarge
-    case .invalidName, .valuesOnly, .batch: .badRequest
+    case .invalidName, .reservedTopic, .batchLimitTooHigh, .valuesOnly, .batch: .badRequest
     case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
     case .unsupported, .needs: .notImplemented
     case .invalid: .badRequest

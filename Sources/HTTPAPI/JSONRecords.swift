@@ -145,9 +145,25 @@ enum JSONRecords {
     JSONReader.isValue(value) && value.readableBytesView.first { $0 > UInt8(ascii: " ") } != UInt8(ascii: "n")
   }
 
+  /// An answer that exceeds a small node's memory for clients could never be sent. The largest record has this size in base64.
+  private static let maximumEscapedBytes = 16 << 20
+
+  /// Whether escapes would make a text longer than that, and than its base64. JSON makes up to six bytes of one.
+  private static func growsTooLarge(_ text: ByteBuffer) -> Bool {
+    guard 6 * text.readableBytes > maximumEscapedBytes else { return false }
+    let escaped = text.readableBytesView.reduce(0) { length, byte in
+      switch byte {
+      case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "\n"): length + 2
+      case ..<UInt8(ascii: " "): length + 6
+      default: length + 1
+      }
+    }
+    return escaped > max(maximumEscapedBytes, text.readableBytes / 3 * 4)
+  }
+
   /// A further member, under one of two names.
   private static func write(_ bytes: ByteBuffer, text: String, base64: String, to buffer: inout ByteBuffer) {
-    if String(validating: bytes.readableBytesView, as: UTF8.self) == nil {
+    if String(validating: bytes.readableBytesView, as: UTF8.self) == nil || growsTooLarge(bytes) {
       buffer.writeString(#","\#(base64)":"\#(Data(bytes.readableBytesView).base64EncodedString())""#)
     } else {
       buffer.writeString(#","\#(text)":"#)

@@ -32,7 +32,7 @@ package struct RequestForwarding: RouterMiddleware {
     var request = request
     do {
       if let refusal = context.lease?.activate(user: caller.user) { throw refusal }
-      let body = try await answers.rawBody(request, context, maximumBytes: answers.maximumBodyBytes(.text))
+      let body = try await answers.rawBody(request, context, maximumBytes: answers.maximumBodyBytes(.text, of: request))
       switch try await forward(request, body, to: .http, for: caller, context) {
       case .answered(let answer, let leader): return Response(answer, from: leader)
       case .unknown: return answers.failure(.serviceUnavailable, OutgoingCall.unknownOutcomeText)

@@ -82,6 +82,9 @@ package struct RPCServerConfiguration: Sendable {
   /// The largest message taken, in bytes, after decompression too.
   package var maximumReceiveMessageBytes = 4 << 20
 
+  /// The methods that take larger messages, by path, with their limits in bytes.
+  package var largerMessageBytes: [String: Int] = [:]
+
   /// The maximum total size of the incomplete messages in all calls of a connection. At least one message of the
   /// largest size is allowed. The call that exceeds the limit is stopped.
   package var maximumPartialMessageBytes = 32 << 20

@@ -14,6 +14,9 @@ package enum BrokerError: Error, Sendable {
   case memory(MemoryShortage)
   case table(any TableRefusal)
   case invalidName(TopicNameError)
+  case reservedTopic(ReservedTopic)
+  /// The cluster could not honour this `max.message.bytes`.
+  case batchLimitTooHigh(UInt64, maximum: Int)
   /// The topic is missing, or the topics do not allow a change.
   case topic(TopicRefusal)
   case unknownPartition(Int, topic: TopicName, count: Int)
@@ -73,6 +76,10 @@ extension BrokerError: CustomStringConvertible {
     case .memory(let shortage): shortage.description
     case .table(let refusal): refusal.description
     case .invalidName(let error): "topic: \(error)"
+    case .reservedTopic(let topic): topic.description
+    case .batchLimitTooHigh(let bytes, let maximum):
+      "max.message.bytes is \(bytes), but this cluster takes batches of at most \(maximum) bytes: write that or less, "
+        + "or raise max-batch-bytes and max-store-bytes of all servers"
     case .topic(let refusal): "\(refusal)"
     case .unknownPartition(let index, let topic, let count):
       "topic \"\(topic)\" has no partition \(index): "

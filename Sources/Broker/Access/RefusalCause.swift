@@ -17,7 +17,7 @@ package enum RefusalCause: String, CaseIterable, Sendable {
   init?(_ error: BrokerError) {
     switch error {
     case .notWritten(let error): self.init(error)
-    case .valuesOnly, .unknownPartition, .batch(.malformed), .batch(.keysMissing): self = .invalid
+    case .valuesOnly, .reservedTopic, .unknownPartition, .batch(.malformed), .batch(.keysMissing): self = .invalid
     case .batch(.overTopicLimit), .batch(.timestampsOutOfRange): self = .invalid
     case .batch(.transactionalIDMissing), .batch(.transactionUnsupported), .batch(.originalDiffers): self = .producer
     case .batch(.transactionalIDDenied): self = .denied

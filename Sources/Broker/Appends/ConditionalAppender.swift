@@ -125,9 +125,10 @@ package final class ConditionalAppender: Sendable {
       numbers.append(number)
       write.expectedEnds[number] = part.expectedEnd
       guard !part.records.isEmpty else { continue }
+      try ReservedTopic.refuse(topic.name.rawValue)
       var writes = [TopicWrite(partition: number, records: part.records)]
       try RecordRules(topic.settings, now: now).apply(
-        to: &writes, maximumRecordBytes: log.batchLimits.maximumRecordBytes, now: now)
+        to: &writes, limits: log.batchLimits, now: now)
       write.writes += writes
     }
     guard let commit = request.commit else { return submit(write, of: request, numbers, submitter, completion) }

@@ -43,8 +43,8 @@ package final class MirrorAdmin: Sendable {
       guard refusal == nil, let mirrors, let topics = log.topics else {
         return completion(.failure(refusal ?? .unconfirmed(.noLeader)))
       }
-      let (groups, entryBytes) = (withOffsets ? log.groups : nil, log.batchLimits.maximumBatchBytes)
-      let recordBytes = log.batchLimits.maximumRecordBytes
+      let (groups, entryBytes) = (withOffsets ? log.groups : nil, log.batchLimits.maximumRaisedBytes)
+      let recordBytes = log.batchLimits.raised(to: .max).maximumRecordBytes
       let queues = log.clusterVersion.has(.queues) ? log.committed(QueueTable.self) : nil
       let report = known.value?[mirror].flatMap { standing in
         standing.report.map {
@@ -122,6 +122,9 @@ package final class MirrorAdmin: Sendable {
       name, partitions: partitions, settings, source, unusedID: log.environment.randomTopicID())
     confirm(for: caller) { [self, settings] refusal in
       if let refusal { return completion(.failure(refusal)) }
+      if let reserved = ReservedTopic(name.rawValue), catalog.lookUp(name.rawValue) == nil {
+        return completion(.failure(.mirror(.invalid(reserved.description))))
+      }
       guard validatesOnly else {
         let present = log.topics?.topic(named: name)
         let isChanged = present?.partitions.count != partitions || present?.settings != settings

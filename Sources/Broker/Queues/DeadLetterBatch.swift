@@ -14,17 +14,19 @@ struct DeadLetterBatch {
   private let source: PartitionName
   private let queue: String
   private let copiesRecords: Bool
-  private let maximumEntryBytes: Int
+  private let limits: ProducerBatch.Limits
   private let time: Timestamp
   private var builder = TopicBatch.Builder()
   private(set) var byteCount = 0
 
   init(
-    to topic: CatalogTopic, from source: PartitionName, queue: String, copiesRecords: Bool, maximumEntryBytes: Int,
+    to topic: CatalogTopic, from source: PartitionName, queue: String, copiesRecords: Bool,
+    limits: ProducerBatch.Limits,
     time: Timestamp
   ) {
     (self.topic, self.source, self.queue, self.copiesRecords) = (topic, source, queue, copiesRecords)
-    (self.maximumEntryBytes, self.time) = (maximumEntryBytes, time)
+    self.limits = limits
+    self.time = time
   }
 
   /// `max-record-bytes` does not apply, because the headers would keep the largest records out.
@@ -40,9 +42,9 @@ struct DeadLetterBatch {
     let entryBytes =
       bytes + QueueAdvanceCommand.overheadBytes + QueueChanges.advanceBytes + count * QueueChanges.stepBytes
     let topicLimit = topic.settings.maximumBatchBytes.map { Int(clamping: $0) } ?? .max
-    guard bytes <= topicLimit, entryBytes <= maximumEntryBytes + (count == 1 ? QueueWriter.extraBytes : 0),
-      count <= Self.maximumLetters
-    else {
+    // A job may have come in a compressed batch, or from a topic that allows more than the cluster.
+    let entryLimit = count == 1 ? limits.maximumRaisedBytes + QueueWriter.extraBytes : limits.maximumBatchBytes
+    guard bytes <= topicLimit, entryBytes <= entryLimit, count <= Self.maximumLetters else {
       if count > 1 { return false }
       throw bytes > topicLimit
         ? .batch(.overTopicLimit(bytes: bytes, maximum: topicLimit))

@@ -30,7 +30,7 @@ extension QueuePartition {
       let target = try coordinator.catalog.deadLetterTopic(named: topic, forTopics: [name.topic])
       letters = DeadLetterBatch(
         to: target, from: name, queue: queue.name, copiesRecords: core.settings.copiesDeadLetters,
-        maximumEntryBytes: coordinator.log.batchLimits.maximumBatchBytes, time: coordinator.log.environment.time)
+        limits: coordinator.log.batchLimits, time: coordinator.log.environment.time)
     } catch { return abandonPass(error) }
     guard let start = core.retired.first(from: deadLetters.cursor)?.offsets.lowerBound,
       let window = reader.window(at: start, isOpen: true, isRetry: true)
@@ -39,7 +39,9 @@ extension QueuePartition {
     guard let records = letters.finish() else { return wake() }
     deadLetters.isWriting = true
     let append = { [self] in
-      let write = ConditionalWrite(writes: [records], expectedEnds: [:])
+      var write = ConditionalWrite(writes: [records], expectedEnds: [:])
+      let limits = coordinator.log.batchLimits
+      write.extraBytes = limits.maximumRaisedBytes - limits.maximumBatchBytes
       coordinator.writer.append(write, with: [(self, transitions)]) {
         [self, letters] result in
         deadLetters.isWriting = false

@@ -78,7 +78,7 @@ final class QueueWriter {
     var write = records
     let changes = parts.map { QueueChange($0.queue.name, .advance($0.number, Self.steps(of: $1))) }
     write.tableChanges = [AnyTableChange(base: QueueChanges(first + changes))]
-    write.extraBytes = Self.extraBytes
+    write.extraBytes += Self.extraBytes
     // A redrive appends nothing, and may be the only way to free the jobs behind a failed one.
     write.spacePriority = write.writes.isEmpty ? .jobProgress : .jobOutput
     for (partition, _) in parts { partition.openWrites += 1 }

@@ -122,7 +122,7 @@ struct RedriveSender {
       switch error {
       // The next step gets these letters again, and sees which jobs retention has removed meanwhile.
       case .queue(.lockEnded), .outOfRange: return
-      case .invalid, .valuesOnly, .batch, .notWritten(.recordTooLarge), .notWritten(.batchTooLarge),
+      case .invalid, .valuesOnly, .reservedTopic, .batch, .notWritten(.recordTooLarge), .notWritten(.batchTooLarge),
         .notWritten(.invalidBatch):
         guard items.count > 1 else { return try await refuse(Array(items), "\(error): change that") }
         try await write(items.prefix(items.count / 2), call)

@@ -98,9 +98,10 @@ package final class Appender: Sendable {
   private func writes(
     of request: TopicAppend, to topic: CatalogTopic, by user: String?
   ) throws(BrokerError) -> [TopicWrite] {
+    try ReservedTopic.refuse(topic.name.rawValue)
     var writes = try partitioned(request, in: topic, by: user)
     try RecordRules(topic.settings, now: catalog.log.environment.time).apply(
-      to: &writes, maximumRecordBytes: catalog.batchLimits.maximumRecordBytes, now: catalog.log.environment.time)
+      to: &writes, limits: catalog.batchLimits, now: catalog.log.environment.time)
     return writes
   }
 

@@ -3,7 +3,7 @@ package import LogFormat
 import NIOCore
 import PlantedFaults
 import RegistryCore
-import ReplicaInterface
+package import ReplicaInterface
 import ReplicatedState
 package import Telemetry
 
@@ -12,7 +12,8 @@ package struct BatchRules: Sendable {
   /// Whether the records are taken one by one on the event loop, so that the batch has to be decompressed before.
   package let needsDecompression: Bool
   let needsKeys: Bool
-  let maximumRecordBytes: Int
+  /// The topic's.
+  package let limits: ProducerBatch.Limits
   /// nil for `log`, and for a topic that was deleted.
   let ofTopic: RecordRules?
   /// nil unless the topic checks schemas.
@@ -26,6 +27,8 @@ package struct BatchRules: Sendable {
   package func check(_ batch: TopicBatch, _ records: TopicRecords, byteCount: Int) throws(BrokerError) {
     try ofTopic?.check(batch, records)
     if let schemas { try schemas.shell.apply(schemas.check, to: records, of: batch) }
+    // As in Kafka, a compressed batch counts with its size on the wire. One for `log` was decompressed before.
+    let maximumRecordBytes = batch.codec == .none ? limits.maximumRecordBytes : limits.maximumExpandedRecordBytes
     guard needsKeys || byteCount > maximumRecordBytes else { return }
     var keyless: [Int32] = []
     for (index, (_, record)) in records.enumerated() {
@@ -54,7 +57,7 @@ extension Appender {
     let topic = log.topics?.topic(of: partition.number)
     return BatchRules(
       needsDecompression: partition.number == .log, needsKeys: topic?.settings.needsKeys ?? false,
-      maximumRecordBytes: log.batchLimits.maximumRecordBytes,
+      limits: log.batchLimits.raised(to: topic?.settings.maximumBatchBytes),
       ofTopic: topic.map { RecordRules($0.settings, now: log.environment.time) },
       schemas: topic.flatMap { schemaChecks.check(of: $0.name, $0.settings) }.map { (schemaChecks, $0) })
   }

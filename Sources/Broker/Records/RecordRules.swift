@@ -9,7 +9,8 @@ struct RecordRules: Sendable {
   private static let noTimestamp: Int64 = -1
 
   private let needsKeys: Bool
-  private let maximumBatchBytes: Int
+  private let largestBatch: UInt64?
+  private var maximumBatchBytes: Int { largestBatch.map { Int(clamping: $0) } ?? .max }
   /// In milliseconds; nil: any.
   private let timestamps: ClosedRange<Int64>?
   /// Whether records get the leader's time in place of their own.
@@ -18,7 +19,7 @@ struct RecordRules: Sendable {
   /// - Parameter now: evaluated only if the topic has bounds on timestamps.
   init(_ settings: TopicSettings, now: @autoclosure () -> Timestamp) {
     needsKeys = settings.needsKeys
-    maximumBatchBytes = settings.maximumBatchBytes.map { Int(clamping: $0) } ?? .max
+    largestBatch = settings.maximumBatchBytes
     usesAppendTime = settings.usesAppendTime
     let (before, after) = (settings.timestampBeforeMilliseconds, settings.timestampAfterMilliseconds)
     guard !usesAppendTime, before != nil || after != nil else {
@@ -43,7 +44,7 @@ struct RecordRules: Sendable {
   ///
   /// - Parameter now: evaluated only if the topic has `LogAppendTime`.
   func apply(
-    to writes: inout [TopicWrite], maximumRecordBytes: Int, now: @autoclosure () -> Timestamp
+    to writes: inout [TopicWrite], limits: ProducerBatch.Limits, now: @autoclosure () -> Timestamp
   ) throws(BrokerError) {
     if needsKeys {
       for write in writes {
@@ -52,6 +53,7 @@ struct RecordRules: Sendable {
       }
     }
     guard maximumBatchBytes < .max || timestamps != nil || usesAppendTime else { return }
+    let maximumRecordBytes = limits.raised(to: largestBatch).maximumRecordBytes
     let empty = TopicBatch.Builder()
     for index in writes.indices {
       guard case .records(let records) = writes[index].contents else { continue }

@@ -25,8 +25,16 @@ extension StoredRecords {
   package var origin: (offsets: Range<Offset>, epoch: Int32)? {
     switch self {
     case .topic(let batch), .aborted(let batch):
-      batch.count > 0 ? (batch.baseOffset..<batch.nextOffset, batch.leaderEpoch) : nil
-    case .log(let batch): (batch.baseOffset..<batch.nextOffset, Int32(clamping: batch.term.rawValue))
+      batch.count > 0 ? (batch.baseOffset..<batch.nextOffset, leaderEpoch) : nil
+    case .log(let batch): (batch.baseOffset..<batch.nextOffset, leaderEpoch)
+    }
+  }
+
+  /// The epoch with which Fetch sends the batch.
+  package var leaderEpoch: Int32 {
+    switch self {
+    case .topic(let batch), .aborted(let batch): batch.leaderEpoch
+    case .log(let batch): Int32(clamping: batch.term.rawValue)
     }
   }
 

@@ -5,8 +5,8 @@ package import ReplicaInterface
 
 /// The shell of ``TimeSearch``: finds a record of one partition by its own timestamp. It runs on the log's event loop.
 package final class TimestampSearch {
-  /// The time is in milliseconds; nil: there is no such record.
-  package typealias Found = Result<(offset: Offset, time: Int64)?, BrokerError>
+  /// The time is in milliseconds, and the epoch is that of the record's batch; nil: there is no such record.
+  package typealias Found = Result<(offset: Offset, time: Int64, epoch: Int32)?, BrokerError>
 
   private struct RecordsRemoved: Error, CustomStringConvertible {
     var description: String { "the records were removed during the search" }
@@ -18,6 +18,7 @@ package final class TimestampSearch {
   private let decompressions: Decompressions
   private let completion: (Found) -> Void
   private var search: TimeSearch
+  private var epochOfBest: Int32 = -1
 
   /// - Parameter time: the first record of then or later is wanted; nil: the one with the largest time.
   package init(
@@ -57,7 +58,7 @@ package final class TimestampSearch {
     }
   }
 
-  private func finish() { completion(.success(search.best.map { ($0.offset, $0.time.milliseconds) })) }
+  private func finish() { completion(.success(search.best.map { ($0.offset, $0.time.milliseconds, epochOfBest) })) }
 
   private func read(_ range: TimedRange) {
     after(partition.read(range)) { batches in
@@ -80,6 +81,7 @@ package final class TimestampSearch {
       return search
     }
     after(searched) { [self] in
+      if $0.best?.offset != search.best?.offset { epochOfBest = batches[index].leaderEpoch }
       search = $0
       inspect(batches[(index + 1)...])
     }

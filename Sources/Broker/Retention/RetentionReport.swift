@@ -80,7 +80,7 @@ package final class RetentionReporter {
         false
       } completion: { [self] found in
         if case .failure = found { report.isPartial = true }
-        if let (offset, time) = try? found.get(), time < report.oldest?.milliseconds ?? .max {
+        if let (offset, time, _) = try? found.get(), time < report.oldest?.milliseconds ?? .max {
           report.oldest = RetentionReport.Record(partition: index, offset: offset, milliseconds: time)
         }
         log.environment.eventLoop.assumeIsolated().execute { self.search(from: index + 1, completion) }

@@ -1,4 +1,5 @@
 import LogFormat
+import ReplicaInterface
 package import ReplicatedState
 
 extension TopicTable {
@@ -19,7 +20,9 @@ extension TopicTable {
 
 /// For requests about all topics, or about topics by their IDs. Nothing here asks the leader.
 extension Catalog {
-  package var view: CatalogView { CatalogView(gate: gate, table: table ?? TopicTable()) }
+  package var view: CatalogView {
+    CatalogView(gate: gate, table: table ?? TopicTable(), isLogUsed: logPartition.highWatermark != Offset(0))
+  }
 
   /// Returns the name of the topic with this ``CatalogTopic/listedID``, without an access check.
   package func name(of id: TopicID) -> TopicName? { view.name(of: id) }

@@ -6,6 +6,8 @@ package struct CatalogView: Sendable {
   package let gate: Gate
   /// Empty until this node knows the topics.
   package let table: TopicTable
+  /// Whether topic `log` has ever had a record.
+  let isLogUsed: Bool
 
   /// `log` first, then the others by name.
   package var allTopics: some Collection<CatalogTopic> {
@@ -13,6 +15,10 @@ package struct CatalogView: Sendable {
       position == 0 ? .log : CatalogTopic(named[named.index(named.startIndex, offsetBy: position - 1)])
     }
   }
+
+  /// Whether Kafka's clients are told that the topic is internal. Their subscriptions by pattern then skip `log` in a
+  /// cluster whose users know nothing of it. It stays in the list, because kafka-go writes only to topics that are listed.
+  package func isInternal(_ topic: CatalogTopic) -> Bool { !isLogUsed && topic.name == .log }
 
   /// Without a check of access.
   package func lookUp(_ name: String) -> CatalogTopic? { table.catalogTopic(named: name) }

@@ -48,7 +48,7 @@ package struct Partition: Sendable {
   func isCached(_ offset: Offset) -> Bool { log.isCached(offset, of: number) }
 
   /// Whether reading there may need object storage.
-  func isStored(_ offset: Offset) -> Bool { log.isStored(offset, of: number) }
+  package func isStored(_ offset: Offset) -> Bool { log.isStored(offset, of: number) }
 
   /// Where its records are on this node. nil: the topic was deleted.
   package func tiers() -> EventLoopFuture<TierOffsets?> { log.tiers(of: number) }

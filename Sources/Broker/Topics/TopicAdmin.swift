@@ -69,7 +69,7 @@ package final class TopicAdmin: Sendable {
 
   /// Whether the operation would succeed after those in flight. Nothing is changed or logged.
   package func validate(_ operation: TopicOperation) throws(BrokerError) {
-    if let table = log.latestTopics { try operation.check(in: table, gate) }
+    if let table = log.latestTopics { try operation.check(in: table, gate, log.batchLimits) }
   }
 
   /// Refuses to begin a check of content against a schema that cannot be checked. `completion` runs within this call
@@ -99,7 +99,9 @@ package final class TopicAdmin: Sendable {
   }
 
   private func submit(_ operation: TopicOperation, for caller: Caller, completion: @escaping Completion) {
-    do throws(BrokerError) { if let table = log.latestTopics { try operation.checkLimits(in: table, gate) } } catch {
+    do throws(BrokerError) {
+      if let table = log.latestTopics { try operation.checkLimits(in: table, gate, log.batchLimits) }
+    } catch {
       return finish(operation.text, caller, error, completion)
     }
     log.submit(.topic(log.latestTopics.map(operation.change(after:)) ?? operation.change)) { [self] result in

@@ -50,7 +50,7 @@ package final class TopicAutoCreator: Sendable {
   package func obstacle(to name: TopicName) -> BrokerError? {
     guard let table = log.topics else { return .unconfirmed(.noLeader) }
     guard log.clusterVersion.has(.topics) else { return .unsupported(log.clusterVersion) }
-    do throws(BrokerError) { try creation(of: name).check(in: table, gate) } catch { return error }
+    do throws(BrokerError) { try creation(of: name).check(in: table, gate, log.batchLimits) } catch { return error }
     return nil
   }
 
@@ -69,7 +69,9 @@ package final class TopicAutoCreator: Sendable {
     }
     guard let leader, let remote = settings.remote else {
       // Other creations may be under way, and count against the limits too.
-      do throws(BrokerError) { if let table = log.latestTopics { try operation.checkLimits(in: table, gate) } } catch {
+      do throws(BrokerError) {
+        if let table = log.latestTopics { try operation.checkLimits(in: table, gate, log.batchLimits) }
+      } catch {
         return finish(error)
       }
       return log.submit(.topic(operation.change)) { result in

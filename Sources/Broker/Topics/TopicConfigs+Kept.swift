@@ -87,9 +87,9 @@ extension TopicConfigs {
   }
 
   /// Describes how the setting differs from Kafka's, or returns nil if it works as in Kafka.
-  package static func documentation(of name: String, in settings: TopicSettings, largestBatch: String) -> String? {
+  package static func documentation(of name: String, in settings: TopicSettings, highestBatchLimit: Int) -> String? {
     switch name {
-    case Name.largestBatch: "Applies up to the cluster's limit of \(largestBatch) bytes."
+    case Name.largestBatch: "Applies up to the cluster's limit of \(highestBatchLimit) bytes."
     case TopicSettings.segmentTimeName where hasEffect(name, in: settings):
       "A small compacted partition in a quiet cluster is compacted after this time. It has no other effect."
     case Name.minimumInSync: "Without effect: every write waits for a quorum of the voters."

@@ -1,6 +1,7 @@
 import LogFormat
 import PlantedFaults
 import RegistryCore
+import ReplicaInterface
 package import ReplicatedState
 
 /// A change of topics that an administrator asks for.
@@ -53,9 +54,9 @@ package struct TopicOperation: Sendable {
   }
 
   /// Whether the topics and the limits allow it.
-  func check(in table: TopicTable, _ gate: Gate) throws(BrokerError) {
+  func check(in table: TopicTable, _ gate: Gate, _ limits: ProducerBatch.Limits) throws(BrokerError) {
     if case .refused(let refusal) = table.verdict(on: change) { throw .topic(refusal) }
-    try checkLimits(in: table, gate)
+    try checkLimits(in: table, gate, limits)
   }
 
   /// The check of content that the operation begins or changes, and the topic before it, if there is one.
@@ -72,7 +73,23 @@ package struct TopicOperation: Sendable {
     }
   }
 
-  func checkLimits(in table: TopicTable, _ gate: Gate) throws(BrokerError) {
+  /// A topic keeps the name and the `max.message.bytes` that it has, though they would be refused today.
+  func checkLimits(in table: TopicTable, _ gate: Gate, _ limits: ProducerBatch.Limits) throws(BrokerError) {
+    var newBatchLimit: UInt64?
+    switch change {
+    case .create(_, let name, _, let settings) where table.topic(named: name) == nil:
+      try ReservedTopic.refuse(name.rawValue)
+      newBatchLimit = settings.maximumBatchBytes
+    case .undelete(let id, let name) where !table.deletedTopics.contains(where: { $0.id == id && $0.name == name }):
+      try ReservedTopic.refuse(name.rawValue)
+    case .alter(let id, _, let settings?)
+    where settings.maximumBatchBytes != table.topic(id)?.settings.maximumBatchBytes:
+      newBatchLimit = settings.maximumBatchBytes
+    default: break
+    }
+    if let newBatchLimit, newBatchLimit > limits.largestTopicBatchBytes {
+      throw .batchLimitTooHigh(newBatchLimit, maximum: limits.largestTopicBatchBytes)
+    }
     do throws(UsageRefusal) { try gate.limiter?.check(change, in: table) } catch { throw .overLimit(error) }
   }
 }

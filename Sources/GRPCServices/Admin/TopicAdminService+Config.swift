@@ -55,7 +55,8 @@ extension TopicAdminService {
       case .byDefault: .default
       }
     message.effective = TopicConfigs.hasEffect(entry.name, in: settings)
-    message.note = TopicConfigs.documentation(of: entry.name, in: settings, largestBatch: broker.largestBatch) ?? ""
+    message.note =
+      TopicConfigs.documentation(of: entry.name, in: settings, highestBatchLimit: broker.highestBatchLimit) ?? ""
     return message
   }
 

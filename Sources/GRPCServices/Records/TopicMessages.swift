@@ -13,11 +13,16 @@ enum TopicMessages {
     var producerFields: ProducerFields?
     var traceParent: String?
     var traceState: String?
+    var parts = 0
     while let field = try reader.next() {
       switch field {
       case .bytes(number: 1, let bytes): request.topic = try text(bytes, "topic")
       case .varint(number: 2, let value): request.partition = UInt32(truncatingIfNeeded: value)
-      case .bytes(number: 3, let bytes): request.records.append(try record(bytes, now: now))
+      case .bytes(number: 3, let bytes):
+        let record = try record(bytes, now: now)
+        parts += 1 + record.headers.count
+        try check(parts: parts)
+        request.records.append(record)
       case .bytes(number: 4, let bytes): producerFields = try Self.producerFields(bytes, over: producerFields)
       case .bytes(number: 5, let bytes): traceParent = String(buffer: bytes)
       case .bytes(number: 6, let bytes): traceState = String(buffer: bytes)
@@ -32,6 +37,16 @@ enum TopicMessages {
       throw MalformedMessage("producer is set without partition: records are numbered in each partition")
     }
     return request
+  }
+
+  /// Two bytes of a message can become a record or a header in memory. A message that is larger than gRPC's usual 4 MiB
+  /// may have no more of them than those could.
+  private static let maximumParts = 2 << 20
+
+  private static func check(parts: Int) throws(MalformedMessage) {
+    guard parts <= maximumParts else {
+      throw MalformedMessage("the request has more than \(maximumParts) records and headers: split it")
+    }
   }
 
   static func text(_ bytes: ByteBuffer, _ field: String) throws(MalformedMessage) -> String {
@@ -51,7 +66,9 @@ enum TopicMessages {
       switch field {
       case .bytes(number: 1, let bytes): record.key = bytes
       case .bytes(number: 2, let bytes): record.value = bytes
-      case .bytes(number: 3, let bytes): record.headers.append(try header(bytes))
+      case .bytes(number: 3, let bytes):
+        record.headers.append(try header(bytes))
+        try check(parts: record.headers.count)
       case .varint(number: 4, let value):
         let (microseconds, isTooLarge) = Int64(bitPattern: value).multipliedReportingOverflow(by: 1000)
         guard !isTooLarge else { throw MalformedMessage("timestamp_milliseconds is out of range") }

@@ -29,7 +29,7 @@ extension RPCStatus {
         case .outdated: RPCStatus(.aborted, error.description)
         case .securityDisabled: RPCStatus(.failedPrecondition, error.description)
         }
-      case .invalidName: status(.invalidArgument, "INVALID_TOPIC")
+      case .invalidName, .reservedTopic: status(.invalidArgument, "INVALID_TOPIC")
       case .topic(.unknownName(let name, let nearest)):
         status(.notFound, "UNKNOWN_TOPIC", ["topic": "\(name)", "nearest": nearest.map { "\($0)" } ?? ""])
       case .topic(let refusal): RPCStatus(refusal)
@@ -38,7 +38,7 @@ extension RPCStatus {
           .notFound, "UNKNOWN_PARTITION", ["topic": "\(topic)", "partition": "\(index)", "partitions": "\(count)"])
       case .unsupported: status(.failedPrecondition, "TOPICS_UNSUPPORTED")
       case .version, .needs: RPCStatus(.failedPrecondition, error.description)
-      case .invalid: RPCStatus(.invalidArgument, error.description)
+      case .invalid, .batchLimitTooHigh: RPCStatus(.invalidArgument, error.description)
       case .unconfirmed(let error): RPCStatus(error)
       case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")
       case .batch(.overTopicLimit(let bytes, let maximum)):

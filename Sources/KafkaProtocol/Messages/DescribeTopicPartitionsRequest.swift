@@ -62,7 +62,7 @@ package struct DescribeTopicPartitionsRequest: KafkaRequest, Hashable {
     package var error = KafkaErrorCode.none
     package var name: String?
     package var id = KafkaID.none
-    private var isInternal = false
+    package var isInternal = false
     package var partitions: [PartitionResult] = []
     package var operations = AuthorizedOperations.omitted
 

@@ -71,6 +71,8 @@ extension KafkaFailure {
   init(ofChange error: BrokerError) {
     self.init(error)
     if case .unsupported = error { code = .policyViolation }
+    // A Kafka cluster has made the others for itself.
+    if case .reservedTopic(let topic) = error { code = topic == .metadata ? .invalidRequest : .topicAlreadyExists }
     // Changes go to the controller, which leads.
     if code == .notLeaderOrFollower { code = .notController }
   }
@@ -197,7 +199,8 @@ extension KafkaErrorCode {
         case .notFound: .resourceNotFound
         case .securityDisabled: .securityDisabled
         }
-      case .invalidName: .invalidTopic
+      case .invalidName, .reservedTopic: .invalidTopic
+      case .batchLimitTooHigh: .invalidConfig
       case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
         .partitionDeleted:
         .unknownTopicOrPartition

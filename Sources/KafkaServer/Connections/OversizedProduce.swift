@@ -122,8 +122,8 @@ struct OversizedProduce {
   }
 
   private mutating func beginBatch(of size: Int, in partition: Int32) {
-    // A quarter is left for the headers of the batches that follow.
-    let fits = request.frame.readableBytes + size <= maximumKeptBytes / 4 * 3
+    // A quarter is left for the headers of the batches that follow, and of the request.
+    let fits = (position == 0 ? 0 : request.frame.readableBytes) + size <= maximumKeptBytes / 4 * 3
     let kept = fits ? size : min(size, TopicBatch.headerBytes)
     if kept < size { request.omitted[position] = size }
     position += 1

@@ -58,6 +58,7 @@ package final class KafkaHandlers: Sendable {
   let consumerMoves: NIOLoopBound<ConsumerMoves>
   let fetchSessions: NIOLoopBound<FetchSessions>
   let shareSessions: NIOLoopBound<ShareSessions>
+  let offsetEpochs: NIOLoopBound<OffsetEpochs>
   /// nil: a follower answers NOT_CONTROLLER.
   let forwarder: (any KafkaForwarder)?
   let maximumRequestBytes: Int
@@ -98,6 +99,7 @@ package final class KafkaHandlers: Sendable {
       eventLoop: environment.eventLoop)
     fetchSessions = NIOLoopBound(FetchSessions(broker), eventLoop: environment.eventLoop)
     shareSessions = NIOLoopBound(ShareSessions(broker), eventLoop: environment.eventLoop)
+    offsetEpochs = NIOLoopBound(OffsetEpochs(broker.catalog), eventLoop: environment.eventLoop)
     self.forwarder = forwarder
     // A producer sends a batch of each partition in one request; librdkafka and Java keep such requests to 1 MB unless told otherwise.
     maximumRequestBytes = ClientMemory.Limits.largestRequest(

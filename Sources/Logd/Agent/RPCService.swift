@@ -164,6 +164,12 @@ struct RPCService: Service {
     // The keeper bounds them, and lets no silent connection keep out one that calls.
     limits.maximumConnections = .max
     limits.connection.promptClientKey = MemberConnections.metadataKey
+    // A topic may allow more than the cluster. A copier sends a few MiB of other batches before the largest.
+    let topicBytes = replica.batchLimits.maximumRaisedBytes
+    limits.largerMessageBytes = [
+      "/log.v2.Log/Produce": topicBytes + 1024, "/log.v2.Log/ProduceStream": topicBytes + 1024,
+      "/proglog.admin.v1.Mirrors/CopyBatches": topicBytes + limits.maximumReceiveMessageBytes,
+    ]
     // Space for the message around the largest record, and around the records of the largest batch, which take up to twice
     // as many bytes in a message.
     limits.maximumReceiveMessageBytes = max(

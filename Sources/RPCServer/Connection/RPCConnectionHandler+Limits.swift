@@ -11,9 +11,9 @@ extension RPCConnectionHandler {
     guard change > 0 else { return }
     lookAtPartialMessagesLater()
     let configuration = environment.configuration
-    let limit = max(
-      configuration.maximumPartialMessageBytes,
-      configuration.maximumReceiveMessageBytes + MessageFramer.prefixBytes)
+    guard partialMessageBytes > configuration.maximumPartialMessageBytes else { return }
+    let largest = configuration.largerMessageBytes.values.reduce(configuration.maximumReceiveMessageBytes, max)
+    let limit = max(configuration.maximumPartialMessageBytes, largest + MessageFramer.prefixBytes)
     if partialMessageBytes > limit {
       throw RPCStatus(
         .resourceExhausted, "the unfinished messages of this connection take more than \(limit) bytes")

@@ -215,6 +215,9 @@ final class RPCStreamHandler: CallStream {
       return fail(RPCStatus(.unimplemented, "unknown method \(head.path)"))
     }
     environment.observer?.callStarted(method)
+    if let bytes = environment.configuration.largerMessageBytes[method.path] {
+      framer.maximumMessageBytes = max(framer.maximumMessageBytes, bytes)
+    }
     compressesResponse =
       head.encoding == .gzip && head.acceptsGzip && environment.configuration.minimumBytesToCompress != nil
     let deadline = head.timeout.map { connection.eventLoop.now + $0 }
@@ -491,7 +494,7 @@ final class RPCStreamHandler: CallStream {
       throw RPCStatus(.internal, "a message is flagged as compressed, but grpc-encoding does not name a compression")
     }
     do throws(GzipError) {
-      return try Gzip.decompress(payload, maximumBytes: environment.configuration.maximumReceiveMessageBytes)
+      return try Gzip.decompress(payload, maximumBytes: framer.maximumMessageBytes)
     } catch {
       switch error {
       case .tooLarge: throw RPCStatus(.resourceExhausted, "the message is \(error)")

@@ -16,7 +16,7 @@ package struct MessageFramer {
   /// How many times its own size a part of a message may hold in memory.
   private static let maximumSlack = 4
 
-  private let maximumMessageBytes: Int
+  var maximumMessageBytes: Int
   private var buffer = ByteBuffer()
 
   package init(maximumMessageBytes: Int) { self.maximumMessageBytes = maximumMessageBytes }

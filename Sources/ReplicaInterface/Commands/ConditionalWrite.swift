@@ -10,7 +10,7 @@ package struct ConditionalWrite: Sendable {
   package var commit: (group: String, offsets: [PartitionNumber: CommittedOffset])?
   /// The changes of tables that take effect with the records, such as acknowledgements.
   package var tableChanges: [AnyTableChange] = []
-  /// The entry may exceed `max-batch-bytes` by so many bytes, which the server has added to a record. Peers accept 64 KiB more.
+  /// The entry may exceed its limit by so many bytes, for what the server itself writes. Peers accept 64 MiB and 64 KiB.
   package var extraBytes = 0
   package var spacePriority = SpacePriority.producer
 

@@ -9,18 +9,49 @@ package struct ProducerBatch: Sendable {
     package var maximumBatchBytes: Int
     /// The maximum total size of the records in a compressed batch.
     package var maximumDecompressedBytes: Int
+    /// A topic's `max.message.bytes` can raise ``maximumBatchBytes`` up to this.
+    package let maximumRaisedBytes: Int
+
+    /// Every node keeps a batch of this size of any Kafka request, and its budgets of memory are made for such requests.
+    private static let raisedTopicBatchBytes = 12 << 20
+
+    /// With the records before it, such a record fits into the 4 MiB that gRPC's clients accept by default.
+    private static let expandedRecordBytes = 3 << 20
 
     /// Sixteen times the largest batch by default: text compresses to a fifth or a tenth. It is what one consumer in the
     /// middle of such a batch makes the server hold.
     static let decompressedBytes = 16 << 20
 
+    /// - Parameter segmentBytes: the largest batch that fits into a segment.
     package init(
-      maximumRecordBytes: Int, maximumBatchBytes: Int, maximumDecompressedBytes: Int = Self.decompressedBytes
+      maximumRecordBytes: Int, maximumBatchBytes: Int, maximumDecompressedBytes: Int = Self.decompressedBytes,
+      segmentBytes: Int = .max
     ) {
+      maximumRaisedBytes = max(
+        maximumBatchBytes, min(Self.raisedTopicBatchBytes + RecordBatch.topicOverheadBytes, segmentBytes))
       self.maximumRecordBytes = maximumRecordBytes
       self.maximumBatchBytes = maximumBatchBytes
       // The largest record must pass compressed too.
       self.maximumDecompressedBytes = max(maximumDecompressedBytes, maximumBatchBytes)
+    }
+
+    /// The highest `max.message.bytes` that is honoured.
+    package var largestTopicBatchBytes: Int { maximumRaisedBytes - RecordBatch.topicOverheadBytes }
+
+    /// A record in a compressed batch of a topic may expand to this. It then fits into an entry without compression, as
+    /// its dead letter must.
+    package var maximumExpandedRecordBytes: Int {
+      max(maximumRecordBytes, min(Self.expandedRecordBytes, largestTopicBatchBytes))
+    }
+
+    /// The limits for a topic with this `max.message.bytes`. A lower value than the cluster's is for the broker to apply.
+    package func raised(to setting: UInt64?) -> Self {
+      guard let setting else { return self }
+      let bytes = min(Int(clamping: setting), largestTopicBatchBytes)
+      var limits = self
+      limits.maximumRecordBytes = max(maximumRecordBytes, bytes)
+      limits.maximumBatchBytes = max(maximumBatchBytes, bytes + RecordBatch.topicOverheadBytes)
+      return limits
     }
   }
 

@@ -48,10 +48,19 @@ extension Replica {
     var context = Command.Context(
       state: state.views.proposed.state, committedVersion: clusterVersion, refusal: refusalToProduce,
       unproposedEntries: state.proposals.unproposedEntries, hasUnproposedRecords: state.proposals.hasOpenTopics,
-      time: environment.time, maximumEntryBytes: batchLimits.maximumBatchBytes)
+      time: environment.time, maximumEntryBytes: maximumEntryBytes(of: command))
     context.hasStoredRecords = log.merged.hasStoredRecords
     context.budget = stateBudget
     return try command.plan(in: context, status: nodeStatus)
+  }
+
+  private func maximumEntryBytes(of command: Command) -> Int {
+    switch command {
+    case .append(let append): limits(for: append.writes).maximumBatchBytes
+    // A mirror's source has judged these batches by its own settings.
+    case .table(is MirrorTableCommand): batchLimits.maximumRaisedBytes
+    default: batchLimits.maximumBatchBytes
+    }
   }
 
   /// - Parameter completion: gets nil when all that is committed can be read here, or else the error for a write that is done

@@ -57,18 +57,27 @@ extension Replica {
       case .records(let records):
         for record in records {
           let size = record.byteCount
-          guard size <= configuration.maximumRecordBytes else {
-            throw .recordTooLarge(bytes: size, maximum: configuration.maximumRecordBytes)
+          if size > batchLimits.maximumRecordBytes {
+            let maximum = limits(for: [write]).maximumRecordBytes
+            guard size <= maximum else { throw .recordTooLarge(bytes: size, maximum: maximum) }
           }
           bytes += size + TopicRecord.overheadBytes
         }
       }
     }
-    guard bytes <= batchLimits.maximumBatchBytes + extraBytes else {
-      throw .batchTooLarge(bytes: bytes, maximum: batchLimits.maximumBatchBytes)
+    if bytes > batchLimits.maximumBatchBytes {
+      let maximum = limits(for: writes).maximumBatchBytes
+      guard bytes <= maximum + extraBytes else { throw .batchTooLarge(bytes: bytes, maximum: maximum) }
     }
     if let overload = overload(adding: bytes, as: priority) { throw overload }
     return bytes
+  }
+
+  /// The limits of the topic that allows most. Small writes need not look their topics up.
+  func limits(for writes: [TopicWrite]) -> ProducerBatch.Limits {
+    let topics = state.views.proposed.topics
+    return batchLimits.raised(
+      to: writes.compactMap { topics?.topic(of: $0.partition)?.settings.maximumBatchBytes }.max())
   }
 
   private func append(_ writes: [TopicWrite], _ trace: TraceContext?, _ completion: @escaping Proposals.TopicCompletion)

@@ -103,7 +103,8 @@ package final class Replica: Sendable {
       RecordBatch.Builder().byteCount(appending: configuration.maximumRecordBytes))
     batchLimits = ProducerBatch.Limits(
       maximumRecordBytes: configuration.maximumRecordBytes,
-      maximumBatchBytes: min(largest, log.configuration.maximumBatchBytes))
+      maximumBatchBytes: min(largest, log.configuration.maximumBatchBytes),
+      segmentBytes: log.configuration.maximumBatchBytes)
   }
 
   /// Starts the core and the storage thread. Call on `eventLoop`. The node says nothing to others before ``begin(address:transport:)``.

@@ -521,6 +521,32 @@ def quotas(k):
 
 
 @scenario
+def sizes(k):
+    wide, narrow = k.name + "-wide", k.name + "-narrow"
+    k.create(retention_ms="-1")
+    k.create(wide, max_message_bytes=str(10 << 20), retention_ms="-1")
+    k.create(narrow, max_message_bytes="2000", retention_ms="-1")
+    large = bytes(1_500_000)
+    plain, packed = batch(value=large), batch(value=large, codec=1)
+    produce(k, "a large record in a small batch", packed)
+    produce(k, "a large record without compression", plain)
+    produce(k, "a large record in a topic that allows it", plain, name=wide)
+    produce(k, "a large record in a batch below a low limit", packed, name=narrow)
+    produce(k, "a record that expands to 13 MB", batch(value=bytes(13_000_000), codec=1))
+    k.ask("IncrementalAlterConfigs", "max.message.bytes=104857600", name="max.message.bytes", value="104857600")
+
+
+@scenario
+def internal_topics(k):
+    k.create()
+    # Kafka makes its topic when it is first needed.
+    k.do("FindCoordinator", 0, key=k.name)
+    for name in "__consumer_offsets", "__cluster_metadata":
+        k.ask("CreateTopics", f"topic {name}", name=name, num_partitions=1, replication_factor=1, assignments=[], configs=[])
+        produce(k, f"topic {name}", batch(), name=name)
+
+
+@scenario
 def acls(k):
     acl = dict(principal="User:ann", host="*", operation=3, permission_type=3)
     anything = dict(resource_type_filter=1, resource_name_filter=None, pattern_type_filter=1, principal_filter=None, host_filter=None, operation=1,

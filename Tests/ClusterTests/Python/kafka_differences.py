@@ -3,7 +3,7 @@
 import typing
 
 ANY = object()
-INVALID_REQUEST, INVALID_CONFIG, INVALID_RECORD = 42, 40, 87
+MESSAGE_TOO_LARGE, INVALID_REQUEST, INVALID_CONFIG, INVALID_RECORD = 10, 42, 40, 87
 ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, GROUP_ID_NOT_FOUND, TRANSACTION_ABORTABLE = 22, 25, 69, 120
 INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, INVALID_PRODUCER_ID_MAPPING, INVALID_UPDATE_VERSION = 47, 48, 49, 95
 
@@ -134,6 +134,10 @@ KNOWN_AT_VERSION_3 = {
         Rule(r"DescribeConfigs \d+: all of a topic", "*/min.insync.replicas/config_source", 5),
         Rule(r"DescribeConfigs \d+: all of a topic", "*/message.timestamp.after.max.ms/value", str(2**63 - 1)),
         *accepted("Produce", "a timestamp in 2100"),
+    ],
+    "The largest sizes": [
+        *refused(INVALID_CONFIG, "IncrementalAlterConfigs", "max.message.bytes=104857600"),
+        *refused(MESSAGE_TOO_LARGE, "Produce", "a record that expands to 13 MB"),
     ],
     "An empty `cleanup.policy`": refused(INVALID_CONFIG, "IncrementalAlterConfigs", "cleanup.policy="),
     "Values of settings": accepted("IncrementalAlterConfigs", "delete.retention.ms=-1", "min.compaction.lag.ms=-1", "max.compaction.lag.ms=0",

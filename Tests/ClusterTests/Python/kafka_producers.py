@@ -220,7 +220,7 @@ class Requests(ClusterCase):
         self.assertEqual((configs["retention.ms"], configs["retention.bytes"]), ("100", "100"))
 
     def test_a_record_that_is_too_large_is_refused_as_such(self):
-        for megabytes, codec in [(20, "none"), (2, "zstd")]:
+        for megabytes, codec in [(20, "none"), (4, "zstd")]:
             with self.assertRaises(confluent_kafka.KafkaException) as refusal:
                 write(self.topic, [bytes(megabytes << 20)], compression_type=codec, message_max_bytes=30 << 20, message_timeout_ms=30_000)
             self.assertEqual(refusal.exception.args[0].code(), TOO_LARGE)

@@ -382,7 +382,7 @@ class Proofs(MirrorTest):
     ORDERS = ("shop.orders", 0)
 
     def write(self, topic, values, compression="none", **options):
-        producer = Producer(self.old.settings(compression_type=compression, message_max_bytes=4_000_000))
+        producer = Producer(self.old.settings(compression_type=compression, message_max_bytes=14_000_000))
         for value in values:
             producer.produce(topic, value, **options)
         self.assertEqual(producer.flush(TIMEOUT), 0)
@@ -400,11 +400,12 @@ class Proofs(MirrorTest):
         self.source_dies()
 
     def check_foresees(self):
-        self.old.create([NewTopic(name, 1) for name in ("big.packed", "big.wide", "big.read", "other")])
+        self.old.create([NewTopic(name, 1) for name in ("big.packed", "big.read", "other")])
+        self.old.create([NewTopic("big.wide", 1, config={"max.message.bytes": "14000000"})])
         self.write("big.packed", [b"first"])
-        self.write("big.packed", [b"x" * 2_000_000], compression="zstd")
+        self.write("big.packed", [b"x" * 13_000_000], compression="zstd")
         self.write("big.wide", [b"first"])
-        self.write("big.wide", [os.urandom(1_048_500)])
+        self.write("big.wide", [os.urandom(13_000_000)])
         commit(self.old, "both", {("big.read", 0): 7, ("other", 0): 0})
         found = self.refusal("check", "big", "--from", self.old.brokers, "--topics", "big.*")
         for text in "set --max-record-bytes", "set --max-batch-bytes", "group both also reads other", "beyond the end of big.read-0":

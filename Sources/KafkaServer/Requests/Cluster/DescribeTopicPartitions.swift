@@ -56,7 +56,9 @@ extension KafkaHandlers {
         continue
       }
       let indices = (0..<topic.partitions.count).dropFirst(name == start.topic ? Int(start.index) : 0).prefix(remaining)
-      response.topics.append(describe(indices, of: topic, cluster, caller, catalog.gate))
+      var result = describe(indices, of: topic, cluster, caller, catalog.gate)
+      result.isInternal = catalog.isInternal(topic)
+      response.topics.append(result)
       remaining -= indices.count
       if indices.upperBound < topic.partitions.count {
         response.next = .init(topic: name, index: Int32(indices.upperBound))

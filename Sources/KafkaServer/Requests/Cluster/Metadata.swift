@@ -116,7 +116,7 @@ extension KafkaHandlers {
         catalog.allTopics, rows: rows,
         { [self] topic in
           catalog.gate.allows(.seeTopic, on: topic.name.rawValue, to: call.caller)
-            ? withOperations(describe(topic, cluster)) : nil
+            ? withOperations(describe(topic, in: catalog, cluster)) : nil
         }, then: finish)
     }
     call.mapDistinct(
@@ -125,7 +125,10 @@ extension KafkaHandlers {
         let wanted = wanted.normalized
         var result = describe(wanted, in: catalog, cluster, call)
         guard result.error == .unknownTopicOrPartition else { return withOperations(result) }
-        if !isSure || request.createsTopics && mayExistSoon(wanted.name, call) {
+        if request.createsTopics, wanted.name.flatMap({ ReservedTopic($0) }).map({ $0 != .metadata }) == true {
+          // A producer would wait for the topic until its timeout. Kafka refuses its records with this code.
+          result.error = .invalidTopic
+        } else if !isSure || request.createsTopics && mayExistSoon(wanted.name, call) {
           // Clients ask again after this one.
           result.error = .leaderNotAvailable
         } else if let name = wanted.name.flatMap({ try? TopicName($0) }) {
@@ -153,11 +156,14 @@ extension KafkaHandlers {
     guard let found = catalog.lookUp(name) else {
       return refusal((try? TopicName(name)) == nil ? .invalidTopic : .unknownTopicOrPartition)
     }
-    return describe(found, cluster)
+    return describe(found, in: catalog, cluster)
   }
 
-  private func describe(_ topic: CatalogTopic, _ cluster: KafkaCluster) -> MetadataRequest.TopicResult {
+  private func describe(
+    _ topic: CatalogTopic, in catalog: CatalogView, _ cluster: KafkaCluster
+  ) -> MetadataRequest.TopicResult {
     var result = MetadataRequest.TopicResult()
+    result.isInternal = catalog.isInternal(topic)
     (result.name, result.id) = (topic.name.rawValue, KafkaID(topic.listedID))
     result.partitions = Self.partitions(of: topic, cluster)
     return result

@@ -7,6 +7,9 @@ import NIOCore
 import ReplicaInterface
 
 extension KafkaHandlers {
+  /// Older versions of ListOffsets have no leader epoch in their answer.
+  private static let firstListingWithEpochs: Int16 = 4
+
   func listOffsets(_ request: ListOffsetsRequest, _ call: KafkaCall) {
     // Make sure that all earlier acknowledged writes are visible, in all partitions.
     confirmEnd(for: call) { [self] unconfirmed in
@@ -28,7 +31,8 @@ extension KafkaHandlers {
   private func listOffsets(
     _ request: ListOffsetsRequest, repeated: Set<PartitionName>, unconfirmed: BrokerError?, _ call: KafkaCall
   ) {
-    let epoch = cluster(for: call).term
+    let term = cluster(for: call).term
+    let allowance = OffsetEpochs.Allowance()
     let isolation: Isolation = request.readsCommitted ? .readCommitted : .readUncommitted
     call.inTurn(request.topics.flatMap { topic in topic.partitions.map { (topic.name, $0) } }) {
       [self] wanted, done in
@@ -45,8 +49,8 @@ extension KafkaHandlers {
         }
         find(
           wanted.1.time,
-          in: try partition(wanted.1.index, of: wanted.0, isolation, for: .seeOffsets, call), call,
-          done)
+          in: try partition(wanted.1.index, of: wanted.0, isolation, for: .seeOffsets, call), term: term,
+          allowance, call, done)
       } catch { done(.failure(error)) }
     } then: { (found: [FoundOffset]) in
       var rest = found[...]
@@ -55,7 +59,7 @@ extension KafkaHandlers {
           ListOffsetsRequest.PartitionResult.with { result in
             result.index = wanted.index
             switch rest.removeFirst() {
-            case .success((let offset, let time)?):
+            case .success((let offset, let time, let epoch)?):
               (result.offset, result.time, result.leaderEpoch) = (Int64(offset.rawValue), time, epoch)
             case .success(nil): break
             case .failure(let failure): result.error = failure.code
@@ -68,7 +72,8 @@ extension KafkaHandlers {
   }
 
   private func find(
-    _ time: Int64, in partition: Partition, _ call: KafkaCall, _ done: @escaping (FoundOffset) -> Void
+    _ time: Int64, in partition: Partition, term: Int32, _ allowance: OffsetEpochs.Allowance, _ call: KafkaCall,
+    _ done: @escaping (FoundOffset) -> Void
   ) {
     guard let extent = partition.extent else { return done(.failure(KafkaFailure(ProduceError.partitionDeleted))) }
     func search(for time: Timestamp?) {
@@ -77,13 +82,20 @@ extension KafkaHandlers {
         completion: { done($0.mapError { KafkaFailure($0) }) }
       ).advance()
     }
+    func addEpoch(to found: Result<Offset?, KafkaFailure>) {
+      guard case .success(let offset?) = found, call.header.version >= Self.firstListingWithEpochs else {
+        return done(found.map { $0.map { ($0, -1, OffsetEpochs.unknown) } })
+      }
+      offsetEpochs.value.find(offset, in: partition.number, term: term, allowance) { done(.success((offset, -1, $0))) }
+    }
     switch time {
-    case ListOffsetsRequest.earliest: done(.success((extent.start, -1)))
-    case ListOffsetsRequest.latest: done(.success((extent.end, -1)))
+    case ListOffsetsRequest.earliest: addEpoch(to: .success(extent.start))
+    // As in Kafka, also where an open transaction of an earlier epoch begins here.
+    case ListOffsetsRequest.latest: done(.success((extent.end, -1, term)))
     case ListOffsetsRequest.newest: search(for: nil)
-    case ListOffsetsRequest.earliestLocal: findInTiers(of: partition, done) { $0.localStart }
-    case ListOffsetsRequest.latestTiered: findInTiers(of: partition, done) { $0.lastStored }
-    case ListOffsetsRequest.earliestPendingUpload: findInTiers(of: partition, done) { $0.nextUpload }
+    case ListOffsetsRequest.earliestLocal: findInTiers(of: partition, addEpoch) { $0.localStart }
+    case ListOffsetsRequest.latestTiered: findInTiers(of: partition, addEpoch) { $0.lastStored }
+    case ListOffsetsRequest.earliestPendingUpload: findInTiers(of: partition, addEpoch) { $0.nextUpload }
     case 0...:
       search(for: Timestamp(milliseconds: time))
     default: done(.failure(KafkaFailure(.unsupportedVersion, "timestamp \(time) is not supported")))
@@ -91,12 +103,12 @@ extension KafkaHandlers {
   }
 
   private func findInTiers(
-    of partition: Partition, _ done: @escaping (FoundOffset) -> Void,
+    of partition: Partition, _ done: @escaping (Result<Offset?, KafkaFailure>) -> Void,
     _ offset: @escaping (TierOffsets) -> Offset?
   ) {
     partition.tiers().assumeIsolated().whenComplete { result in
       switch result {
-      case .success(let tiers?): done(.success(offset(tiers).map { ($0, -1) }))
+      case .success(let tiers?): done(.success(offset(tiers)))
       case .success(nil): done(.failure(KafkaFailure(ProduceError.partitionDeleted)))
       case .failure(let error): done(.failure(KafkaFailure(.storageError, "\(error)")))
       }
@@ -105,4 +117,4 @@ extension KafkaHandlers {
 }
 
 /// The time is in milliseconds; nil: there is no such record.
-private typealias FoundOffset = Result<(offset: Offset, time: Int64)?, KafkaFailure>
+private typealias FoundOffset = Result<(offset: Offset, time: Int64, epoch: Int32)?, KafkaFailure>

@@ -169,6 +169,11 @@ final class ProduceCall {
           if let producer = origin.producer {
             try call.session.refusedBatches.admit(producer, topic: topic.name, partition: partition.index)
           }
+          if let reserved = ReservedTopic(topic.name), reserved != .metadata || broker.catalog.lookUp(topic.name) != nil
+          {
+            try handlers.permitAdministering(topic.name, .writeTopic, call)
+            throw KafkaFailure(BrokerError.reservedTopic(reserved))
+          }
           let target = try handlers.partition(
             partition.index, of: topic.name, for: .writeTopic, call, unconfirmed: unconfirmed)
           if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes, for: target) }
@@ -240,7 +245,7 @@ final class ProduceCall {
   }
 
   private func refusal(ofOmittedBatch bytes: Int, for partition: Partition) -> KafkaFailure {
-    let maximum = broker.catalog.batchLimits.maximumBatchBytes
+    let maximum = broker.appender.batchRules(of: partition).limits.maximumBatchBytes
     guard bytes <= maximum else {
       partition.countInvalidBatch()
       return KafkaFailure(ProduceError.batchTooLarge(bytes: bytes, maximum: maximum))

@@ -44,7 +44,7 @@ extension KafkaHandlers {
         ($0.type, $0.source) = (config.type, config.source.code)
         if withDocumentation, keepsSettings, let topic {
           $0.documentation = TopicConfigs.documentation(
-            of: config.name, in: topic.settings, largestBatch: broker.largestBatch)
+            of: config.name, in: topic.settings, highestBatchLimit: broker.highestBatchLimit)
         }
       }
     }

@@ -6,6 +6,8 @@ package import LogFormat
 package struct MirrorPlanner {
   /// The bytes that an entry needs in addition to one copied batch.
   package static let overheadBytes = BatchLayout.topicsPayload + BatchLayout.stampBytes + MirrorChange.advanceBytes
+  /// Copies fill an entry as far as the batches of producers do. A larger batch has an entry of its own.
+  private static let packedBytes = 1 << 20
 
   private let state: DerivedState
   private let mirror: String
@@ -91,7 +93,9 @@ package struct MirrorPlanner {
     var changes: [StateChange] = []
     var bytes = BatchLayout.topicsPayload
 
-    func fits(_ added: Int) -> Bool { bytes + added + MirrorChange.advanceBytes <= maximumBytes }
+    func fits(_ added: Int) -> Bool {
+      batches.isEmpty && changes.isEmpty || bytes + added + MirrorChange.advanceBytes <= maximumBytes
+    }
 
     mutating func close() {
       finished.append(
@@ -103,7 +107,7 @@ package struct MirrorPlanner {
 
   private func copy(_ copies: [PartitionCopy]) throws(MirrorRefusal) -> [RecordBatch] {
     guard Set(copies.map(\.partition)).count == copies.count else { throw .invalid("a partition is named twice") }
-    var entries = Entries(maximumBytes: maximumEntryBytes)
+    var entries = Entries(maximumBytes: min(maximumEntryBytes, Self.packedBytes))
     for copy in copies { try add(copy, to: &entries) }
     entries.close()
     return entries.finished
