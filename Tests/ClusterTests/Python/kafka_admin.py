@@ -98,6 +98,12 @@ class Tools(ClusterCase):
             broker = described(self.follower, str(number), kind=4)
             self.assertEqual((broker["advertised.listeners"], broker["min.insync.replicas"]), (f"PLAINTEXT://{host}:9092", "2"))
 
+    def test_settings_of_brokers_are_documented_on_request(self):
+        wanted = {"resource_type": 4, "resource_name": str(self.leader_id), "configuration_keys": None}
+        for is_asked in (True, False):
+            (result,) = self.leader.ask("DescribeConfigs", 4, **wanted, include_documentation=is_asked).results
+            self.assertEqual({bool(config.documentation) for config in result.configs}, {is_asked})
+
     def test_log_directories_have_the_sizes_of_partitions(self):
         def sizes(member, **given):
             (directory,) = member.ask("DescribeLogDirs", 4, **given).results

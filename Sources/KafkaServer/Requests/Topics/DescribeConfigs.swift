@@ -45,6 +45,8 @@ extension KafkaHandlers {
         if withDocumentation, keepsSettings, let topic {
           $0.documentation = TopicConfigs.documentation(
             of: config.name, in: topic.settings, highestBatchLimit: broker.highestBatchLimit)
+        } else if withDocumentation, resource.type == ConfigResource.broker {
+          $0.documentation = "Read-only: it follows from the flags of logd and the members of the cluster."
         }
       }
     }
