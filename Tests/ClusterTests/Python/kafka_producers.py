@@ -296,7 +296,8 @@ class Compaction(ClusterCase):
         def is_gone(topic):
             produce(connection, filler, batch("x" * 30_000))
             fetched = connection.ask("Fetch", 10, topic=topic, fetch_offset=1, partition_max_bytes=1000).responses[0].partitions[0]
-            return fetched.records[57:61] == bytes(4)
+            # The answer for a gap is a control batch that begins before the requested offset.
+            return fetched.records[:8] == bytes(8) and fetched.records[22] & 0x20
 
         for topic, end in ends.items():
             eventually(f"the {topic} is gone", lambda: is_gone(topic))
