@@ -165,7 +165,7 @@ class Pauses(Case):
         # The pause begins with the request, which has this word.
         rule = ("INPUT", "-p", "tcp", "-m", "string", "--algo", "bm", "--string", "paused", "-j", "DROP")
         run("iptables", "-w", "-A", *rule)
-        commands = [("append", "--topic=orders", "paused"), ("topics", "create", "paused")]
+        commands = [("append", "--topic=orders", "paused"), ("cluster", "remove", "paused")]
         programs = [
             self.start(Program(self.folder / f"{words[0]}.log", LOGCTL, *words, *options)) for words in commands
         ]
@@ -175,8 +175,10 @@ class Pauses(Case):
             every=0.25,
         )
         run("iptables", "-w", "-D", *rule)
-        for program in programs:
-            self.assertEqual(program.process.wait(TIMEOUT), 0, program.output())
+        append, removal = programs
+        self.assertEqual(append.process.wait(TIMEOUT), 0, append.output())
+        self.assertEqual(removal.process.wait(TIMEOUT), 1)
+        self.assertIn("there is no member paused", removal.output())
         self.assertEqual(run(LOGCTL, "consume", "--topic=orders", *options), "paused\n")
 
 
