@@ -36,6 +36,9 @@ BACKOFF_JITTER = 0.2
 # An idle topic gets its next record this long after the kill. By then a heartbeat has failed, but no commit was due.
 IDLE_SECONDS = 5
 WRITE_INTERVAL_SECONDS = 0.1
+# Writes pause while a consumer lacks this many records of a partition. kafka-go commits each record, which on a busy
+# machine can take longer than the interval, so that it would never catch up.
+BACKLOG_RECORDS = 50
 PARTITIONS = 2
 ABORTED = b"aborted"
 # The value of a transaction's marker has a version and the coordinator's epoch.
@@ -287,10 +290,12 @@ class Run:
     @contextlib.contextmanager
     def steady_writes(self, topic):
         is_over = threading.Event()
+        pairs = list(itertools.product(self.drivers, [(topic, partition) for partition in range(PARTITIONS)]))
 
         def write():
             while not is_over.wait(WRITE_INTERVAL_SECONDS):
-                self.write_to_all(topic)
+                if all(len(self.missing(*pair)) < BACKLOG_RECORDS for pair in pairs):
+                    self.write_to_all(topic)
                 self.producer.poll(0)
 
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
