@@ -176,10 +176,14 @@ struct SerfInteroperationTests {
   func theyRotate() async throws {
     let rotation = try await Rotation()
     let agent = rotation.agents[0]
-    #expect(try await agent.command("keys", "-list").contains("\(rotation.old.base64)  [3/3]"))
-    for step in ["-install", "-use"] { try await agent.command("keys", "\(step)=\(rotation.new.base64)") }
-    try await agent.command("keys", "-remove=\(rotation.old.base64)")
-    let list = try await agent.command("keys", "-list")
+    // Queries and answers are datagrams with a deadline, so one asks again if a member was not heard.
+    @discardableResult func keys(_ option: String) async throws -> String {
+      try await eventually("all three answer \(option)") { try? await agent.command("keys", option) }
+    }
+    #expect(try await keys("-list").contains("\(rotation.old.base64)  [3/3]"))
+    for step in ["-install", "-use"] { try await keys("\(step)=\(rotation.new.base64)") }
+    try await keys("-remove=\(rotation.old.base64)")
+    let list = try await keys("-list")
     #expect(list.contains("\(rotation.new.base64)  [3/3]"), "\(list)")
     #expect(!list.contains(rotation.old.base64), "\(list)")
     await #expect(throws: NeverHappened.self) { try await agent.command("keys", "-use=\(rotation.old.base64)") }
