@@ -69,6 +69,8 @@ class OurCluster(ProgLog):
             eventually("all members vote", lambda node=node: node.metric("proglog_raft_voters") == len(self.members))
 
     def remove(self, node):
+        """The order is that of the manual and of the operator. Kafka's controlled shutdown moves leaders first too."""
+        self.logctl("cluster", "transfer")
         self.logctl("cluster", "remove", node.name)
         node.stop()
 
