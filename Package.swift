@@ -42,7 +42,7 @@ let smallSettings: [SwiftSetting] = swiftSettings + (buildsRelease ? [.unsafeFla
 let programs: [(product: String, target: String, libraries: [Target.Dependency])] = [
   ("logd", "LogdMain", ["Logd"]),
   ("logctl", "LogctlMain", ["Logctl"]),
-  ("proglog-operator", "OperatorMain", ["Operator"]),
+  ("proglog-operator", "OperatorMain", ["Logd", "Operator"]),
   ("proglog", "CombinedMain", ["Logd", "Logctl", "Operator", "Telemetry", "CBuildCommit"]),
 ]
 
@@ -399,6 +399,7 @@ let allTargets: [Target] =
         "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
         tracing,
       ], swiftSettings: swiftSettings),
+    .target(name: "HTTPServing", dependencies: [nioCore, logging, hummingbird], swiftSettings: swiftSettings),
     .target(
       name: "HTTPAPI",
       dependencies: [
@@ -419,7 +420,8 @@ let allTargets: [Target] =
       name: "Logd",
       dependencies: [
         "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CMalloc", "Certificates", "CommitLog",
-        "ConfigFiles", "Forwarding", "GRPCServices", "Gossip", "HTTPAPI", "KafkaServer", "LogFormat", "Peers",
+        "ConfigFiles", "Forwarding", "GRPCServices", "Gossip", "HTTPAPI", "HTTPServing", "KafkaServer", "LogFormat",
+        "Peers",
         "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "RegistryCore", "ReplicaInterface", "ReplicatedState",
         "Replication", "S3", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf, argumentParser,
         logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient, nioHTTP1, nioSSL,
@@ -428,7 +430,7 @@ let allTargets: [Target] =
     .target(
       name: "WebConsole",
       dependencies: [
-        "Archive", "Basics", "CommitLog", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient",
+        "Archive", "Basics", "CommitLog", "HTTPServing", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient",
         "ReplicatedState", "S3", "Schemas", nioCore, logging, hummingbird,
       ],
       // Sources/WebConsole/PageFiles.swift serves them.
@@ -452,7 +454,7 @@ let allTargets: [Target] =
       name: "Operator",
       dependencies: [
         "Basics", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
-        "TraceExport", "ConfigFiles",
+        "TraceExport", "ConfigFiles", "HTTPServing",
         "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", x509,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
       ], swiftSettings: smallSettings),
@@ -674,7 +676,7 @@ let allTargets: [Target] =
       name: "OperatorTests",
       dependencies: [
         "Basics", "GroupProtocols", "Operator", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization",
-        "LogFormat", "Telemetry", "TestSupport",
+        "LogFormat", "Logd", "Telemetry", "TestSupport", hummingbird, nioCore, nioPosix,
         x509, argumentParser, logging, metrics, tracing, serviceLifecycle, yams,
       ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : []), swiftSettings: swiftSettings),
     // Real processes on loopback.

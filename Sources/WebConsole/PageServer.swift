@@ -1,6 +1,7 @@
 import Basics
 import FoundationEssentials
 import Glibc
+import HTTPServing
 import HTTPTypes
 import Hummingbird
 import Logging
@@ -35,7 +36,7 @@ struct PageServer {
   /// - Parameter onListening: told the page's address.
   func run(onListening: @escaping @Sendable (String) -> Void) async throws {
     let application = Application(
-      router: self.router,
+      router: self.router, server: .stoppableHTTP1,
       configuration: ApplicationConfiguration(address: .hostname("127.0.0.1", port: self.port), serverName: nil),
       onServerRunning: { [secret] channel in
         onListening("http://127.0.0.1:\(channel.localAddress?.port ?? 0)/\(secret)/")

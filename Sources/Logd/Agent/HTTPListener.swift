@@ -1,6 +1,7 @@
 import Basics
 import Glibc
 import HTTPAPI
+import HTTPServing
 import Hummingbird
 import HummingbirdCore
 import Logging
@@ -53,7 +54,7 @@ extension HTTPListener {
   private var backlog: Int { 1024 }
 
   private var server: HTTPServerBuilder {
-    HTTPServerBuilder { [tls, keeper, port, takesPasswords] in
+    .stoppable { [tls, keeper, port, takesPasswords] in
       var channel = NodeHTTPChannel(responder: $0, tls: tls, keeper: keeper, port: port)
       channel.takesPasswords = takesPasswords
       return channel

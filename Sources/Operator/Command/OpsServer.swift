@@ -1,5 +1,6 @@
 import Basics
 import Glibc
+import HTTPServing
 import Hummingbird
 import Logging
 import Telemetry
@@ -25,7 +26,7 @@ enum OpsServer {
     }
     let address = address.bindable(hasIPv6: hasIPv6)
     return Application(
-      router: router,
+      router: router, server: .stoppableHTTP1,
       configuration: .init(address: .hostname(address.host, port: address.port), serverName: nil), logger: logger)
   }
 
