@@ -7,6 +7,9 @@ struct ConnectionOptions: ParsableArguments {
   /// For a first server to be found: who typed a wrong address is to know at once.
   private static let discoveryTimeout = Duration.seconds(1)
 
+  /// The log for which `kubectl proglog logctl` runs the command.
+  @TaskLocal static var administered: ContextFile.Context?
+
   @Option(
     help: ArgumentHelp(
       """
@@ -70,8 +73,10 @@ struct ConnectionOptions: ParsableArguments {
 
   /// Runs `body` with the servers, and ends the process with one line and the failure's code when it fails. All clients
   /// that `body` makes stay with the cluster that the first of them reaches.
-  func withServers(_ body: (ServerAccess) async throws -> Void) async throws {
-    try await Failure.ending {
+  func withServers(
+    ifDenied remedy: String = Failure.remedyForDenial, _ body: (ServerAccess) async throws -> Void
+  ) async throws {
+    try await Failure.ending(ifDenied: remedy) {
       let servers = try await self.servers()
       try await ClusterPin.$current.withValue(ClusterPin()) {
         try await CommandTrace.following(file: self.tracesFile) { try await body(servers) }
@@ -80,8 +85,9 @@ struct ConnectionOptions: ParsableArguments {
   }
 
   func servers() async throws -> ServerAccess {
-    try ServerAccess(
-      addr: self.addr, context: self.context, published: await self.kubernetes.context(), tls: self.tls.fields,
+    let published = try await self.kubernetes.context() ?? Self.administered
+    return try ServerAccess(
+      addr: self.addr, context: self.context, published: published, tls: self.tls.fields,
       environment: .process, contexts: ContextFile(environment: .process))
   }
 }

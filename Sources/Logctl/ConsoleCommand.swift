@@ -61,8 +61,9 @@ struct ConsoleCommand: AsyncParsableCommand {
   func run() async throws {
     try await self.connection.withServers { servers in
       let kubernetes = self.connection.kubernetes
+      let log = kubernetes.kube?.description ?? ConnectionOptions.administered?.name
       var session = ConsoleSession(
-        name: kubernetes.kube?.description ?? self.connection.context ?? servers.seeds[0].description,
+        name: log ?? self.connection.context ?? servers.seeds[0].description,
         configuration: self.connection.configuration(servers),
         host: CommandLineHost(configuration: self.connection.configuration(servers)))
       session.port = self.port

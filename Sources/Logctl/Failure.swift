@@ -4,8 +4,13 @@ import ProgLogClient
 
 /// How a command ends that fails.
 enum Failure {
+  static let remedyForDenial =
+    "allow that in the access rules, or run the command as an administrator (on Kubernetes: 'kubectl proglog logctl COMMAND')"
+
   /// Runs `body`, and ends the process with one line and the failure's code when it fails.
-  static func ending(_ body: () async throws -> Void) async throws {
+  ///
+  /// - Parameter remedy: for a refusal by the access rules. The servers add none, because their text is part of the API.
+  static func ending(ifDenied remedy: String = remedyForDenial, _ body: () async throws -> Void) async throws {
     do {
       try await body()
     } catch is OutputClosed {
@@ -14,7 +19,8 @@ enum Failure {
       // Any message has been printed already.
       throw code
     } catch {
-      Terminal.complain(self.text(error))
+      let text = self.text(error)
+      Terminal.complain(text.contains(" not permitted to ") ? "\(text); \(remedy)" : text)
       throw ExitCode(FailureCode(error).rawValue)
     }
   }

@@ -58,7 +58,7 @@ struct RegistryOptions: ParsableArguments {
 
   static func fields(ofContext connection: ConnectionOptions) throws -> RegistryFields {
     let context =
-      connection.kubernetes.kube != nil
+      connection.kubernetes.kube != nil || ConnectionOptions.administered != nil
       ? nil
       : try ServerAccess.context(
         addr: connection.addr, named: connection.context, environment: .process,

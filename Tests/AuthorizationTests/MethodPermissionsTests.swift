@@ -78,8 +78,8 @@ struct MethodPermissionsTests {
           continue
         }
       }
-      // Being a node is no permission to the records.
-      if case .permitted = self.verdict(path, "nobody", .node) { Issue.record("a node on \(path)") }
+      // Being a node is no permission to the records, or to change the cluster.
+      #expect((self.verdict(path, "nobody", .node) == .permitted(nil)) == path.hasSuffix("GetStatus"))
     }
   }
 

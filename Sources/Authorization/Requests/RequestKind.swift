@@ -32,10 +32,10 @@ package enum RequestKind: Sendable, Hashable, CaseIterable {
     switch self {
     case .produce: .permission(.log, .produce)
     case .consume: .permission(.log, .consume)
-    case .status, .admin: .permission(.log, .admin)
+    case .admin: .permission(.log, .admin)
     // A node shows by its certificate that it belongs here. A line for each node would have to be written before it
-    // comes.
-    case .join, .files: .nodeOrPermission(.log, .admin)
+    // comes. The status tells it nothing that its log does not, and so logctl can ask from a node's own host.
+    case .join, .files, .status: .nodeOrPermission(.log, .admin)
     // Every client asks for the servers first, whatever it may do then; proglog asks for no permission either.
     case .servers: .authenticated
     // Health says nothing of the records, and what asks for it, balancers and probes, should not need lines of a

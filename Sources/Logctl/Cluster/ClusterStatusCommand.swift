@@ -30,8 +30,12 @@ struct ClusterStatusCommand: AsyncParsableCommand {
 
   @OptionGroup var connection: ConnectionOptions
 
+  private static let remedyForDenial =
+    "give this user the action monitor, or on Kubernetes run 'kubectl exec sts/NAME -- logctl cluster status' or "
+    + "'kubectl proglog logctl cluster status'"
+
   func run() async throws {
-    try await self.connection.withServers { servers in
+    try await self.connection.withServers(ifDenied: Self.remedyForDenial) { servers in
       let view = try await Self.view(
         seeds: servers.seeds, timeout: .seconds(self.connection.timeout), security: servers.security)
       var output = Output(isLive: false)

@@ -12,7 +12,7 @@ struct ServerAccess: Equatable {
   var security: ClientSecurity
 
   /// Resolves the settings in order of precedence: options, a context named by an option, the environment, the current
-  /// context, the default. The TLS settings are the context's, with options overriding single fields.
+  /// context, the node whose environment this is, the default. The TLS settings are the context's, with options overriding single fields.
   ///
   /// - Parameter published: what a ProgLog in Kubernetes tells, if one was named; it counts as a context that was named by an option.
   /// - Throws: ``ProgLogError/invalidAddress(_:reason:)`` or ``ContextError``.
@@ -21,7 +21,8 @@ struct ServerAccess: Equatable {
     contexts: ContextFile
   ) throws {
     let address = context == nil && published == nil ? environment.value(Self.addressVariable) : nil
-    let chosen = try published ?? Self.context(addr: addr, named: context, environment: environment, contexts: contexts)
+    var chosen = try published ?? Self.context(addr: addr, named: context, environment: environment, contexts: contexts)
+    if chosen == nil, addr == nil, address == nil, tls == TLSFields() { chosen = Self.ownNode(environment) }
     let addresses = addr.map(Self.split) ?? address.map(Self.split) ?? chosen?.addrs ?? [Self.defaultAddress]
     self.seeds = try Self.seeds(addresses)
     let fields = tls.over(chosen?.tls ?? TLSFields())
@@ -35,6 +36,18 @@ struct ServerAccess: Equatable {
     if let name = name ?? environment.value(Self.contextVariable) { return try contexts.context(name) }
     // An address without the name of a context has nothing to do with the one that happens to be current.
     return addr == nil && environment.value(Self.addressVariable) == nil ? try contexts.current : nil
+  }
+
+  /// In a server's pod, logctl has the server's variables. Its certificate may read the cluster's status.
+  private static func ownNode(_ environment: Environment) -> ContextFile.Context? {
+    guard let address = environment.value("LOGD_ADVERTISE_RPC_ADDR"),
+      let authorities = environment.value("LOGD_SERVER_TLS_CA_FILE"),
+      let certificate = environment.value("LOGD_PEER_TLS_CERT_FILE"),
+      let key = environment.value("LOGD_PEER_TLS_KEY_FILE")
+    else { return nil }
+    return ContextFile.Context(
+      name: address, addrs: [address], tls: TLSFields(ca: .file(authorities), cert: .file(certificate), key: .file(key))
+    )
   }
 
   static func split(_ text: String) -> [String] {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Basics
+import FoundationEssentials
 import Glibc
 import KubernetesClient
 import Telemetry
@@ -13,12 +14,15 @@ struct PluginCommand: AsyncParsableCommand {
       It needs only your kubeconfig, and no certificate of the log.
 
       Examples:
-        kubectl proglog status -n shop     show the servers, and what is wrong
-        kubectl proglog replace orders-1   give a server a new volume on any node
-        kubectl proglog report orders      write an archive for a bug report
+        kubectl proglog status -n shop       show the servers, and what is wrong
+        kubectl proglog logctl groups list   run logctl as the administrator
+        kubectl proglog replace orders-1     give a server a new volume on any node
+        kubectl proglog report orders        write an archive for a bug report
       """,
     version: "kubectl-proglog \(BuildVersion.description)",
-    subcommands: [PluginStatusCommand.self, PluginReplaceCommand.self, PluginReportCommand.self])
+    subcommands: [
+      PluginStatusCommand.self, PluginLogctlCommand.self, PluginReplaceCommand.self, PluginReportCommand.self,
+    ])
 
   /// ArgumentParser's hints name commands that kubectl does not have.
   static func main() async {
@@ -62,6 +66,16 @@ struct PluginOptions: ParsableArguments {
 
   static var logHelp: ArgumentHelp {
     ArgumentHelp("The ProgLog. Default: the only one in the namespace.", valueName: "name")
+  }
+
+  /// The options that make kubectl use the same cluster.
+  var forKubectl: [String] {
+    [self.context.map { "--context=\($0)" }, self.kubeconfig.map { "--kubeconfig=\($0)" }].compactMap { $0 }
+  }
+
+  var isInCluster: Bool {
+    self.kubeconfig == nil
+      && ClusterConfiguration.isInCluster(context: self.context, environment: ProcessInfo.processInfo.environment)
   }
 
   /// Runs `body` with a ProgLog, and ends the process if it fails.

@@ -60,7 +60,7 @@ import Testing
       (.produce, "produce"), (.consume, "consume"), (.admin, "admin"), (.monitor, "monitor"),
     ]
     let actions = names.filter { rule.actions.contains($0.0) }.map { "`\($0.1)`" }.joined(separator: " or ")
-    let node = rule.kind == .join || rule.kind == .files ? ", or a node's certificate" : ""
+    let node = [.join, .files, .status].contains(rule.kind) ? ", or a node's certificate" : ""
     return "\(actions) on \(rule.resource == .cluster ? "`*`" : name(rule.resource))\(node)"
   }
 
