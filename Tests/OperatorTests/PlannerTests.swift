@@ -222,7 +222,7 @@ import Testing
   @Test(
     "a pod that does not come up says why",
     arguments: [
-      (["containerStatuses": [["state": ["waiting": ["reason": "ImagePullBackOff"]]]]], "ImagePullBackOff"),
+      (["containerStatuses": [["state": ["waiting": ["reason": "ContainerCreating"]]]]], "ContainerCreating"),
       (["conditions": [["type": "PodScheduled", "status": "False", "message": "0/1 nodes"]]], "0/1 nodes"),
       (["containerStatuses": [["state": ["terminated": ["reason": "OOMKilled"]]]]], "OOMKilled"),
       (["containerStatuses": [["state": ["running": [:]], "started": false]]], "starting"),

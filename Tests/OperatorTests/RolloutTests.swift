@@ -36,6 +36,19 @@ import Testing
     #expect(turns.turn(of: b, Self.own, at: 12) == .granted, "one that cannot use its turn keeps nobody waiting")
   }
 
+  @Test("a log that is blocked while all its servers are ready gives up its turn")
+  func blocked() {
+    var turns = RolloutTurns(Set(Self.keys.prefix(2)))
+    func turnOfOther(at time: Int64, isIdle: Bool) -> RolloutTurns.Turn {
+      _ = turns.turn(of: Self.keys[0], .init(isUnderWay: true, isIdle: isIdle), at: time)
+      return turns.turn(of: Self.keys[1], Self.own, at: time)
+    }
+    #expect(turnOfOther(at: 0, isIdle: true) != .granted)
+    #expect(turnOfOther(at: 100, isIdle: false) != .granted)
+    #expect(turnOfOther(at: 101, isIdle: true) != .granted)
+    #expect(turnOfOther(at: 101 + RolloutTurns.longestIdle, isIdle: true) == .granted)
+  }
+
   @Test("who takes long is named by those that wait, in words that stay the same")
   func late() {
     var turns = RolloutTurns(Set(Self.keys.prefix(2)))

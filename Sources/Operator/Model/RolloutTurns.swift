@@ -11,7 +11,7 @@ struct TemplateChange: Sendable, Hashable {
 }
 
 /// Which logs restart their servers for a change that comes from the operator itself, its default image or its template of pods: one after the
-/// other, and none after one that does not come back. What a person asks for, and what is down, never waits.
+/// other, and none after one that does not come back. One that is blocked while it serves gives up its turn. What a person asks for, and what is down, never waits.
 ///
 /// The StatefulSets say which log is under way, so that a process that has just started begins nothing beside it: it grants no turn before
 /// it has looked at every log once.
@@ -30,6 +30,8 @@ struct RolloutTurns: Sendable, Hashable {
     var change: TemplateChange?
     /// Whether servers are still to come back from a change that had its turn.
     var isUnderWay = false
+    /// Whether all its servers are ready, although some still have their former template.
+    var isIdle = false
   }
 
   private struct Verdict: Hashable {
@@ -41,10 +43,14 @@ struct RolloutTurns: Sendable, Hashable {
   /// be a write for each of them.
   static let usualLength: Int64 = 300
 
+  /// A log whose servers stay ready for this long is blocked: the next restart otherwise follows within seconds.
+  static let longestIdle: Int64 = 30
+
   /// Logs that this process has not looked at yet.
   private var unseen: Set<ObjectKey>
   /// Since when. In seconds since 1970.
   private var underWay: [ObjectKey: Int64] = [:]
+  private var idleSince: [ObjectKey: Int64] = [:]
   private var waiting: Set<ObjectKey> = []
   /// Whether the change that a log is to get is the operator's own: not to be told any more once its status has seen the spec.
   private var verdicts: [ObjectKey: Verdict] = [:]
@@ -56,9 +62,11 @@ struct RolloutTurns: Sendable, Hashable {
   mutating func turn(of log: ObjectKey, _ look: Wish, at time: Int64) -> Turn {
     unseen.remove(log)
     waiting.remove(log)
+    idleSince[log] = look.isUnderWay && look.isIdle ? idleSince[log] ?? time : nil
     guard let change = look.change else {
+      let isBlocked = time - (idleSince[log] ?? time) >= Self.longestIdle
       verdicts[log] = nil
-      underWay[log] = look.isUnderWay ? underWay[log] ?? time : nil
+      underWay[log] = look.isUnderWay && !isBlocked ? underWay[log] ?? time : nil
       return .none
     }
     let known = verdicts[log].flatMap { $0.template == change.template ? $0 : nil }
@@ -82,7 +90,8 @@ struct RolloutTurns: Sendable, Hashable {
     let late = others.filter { time - $0.value >= Self.usualLength }.min { "\($0.key)" < "\($1.key)" }
     guard let late else { return "one ProgLog at a time" }
     let since = OperatorClock { late.value }.text()
-    return "ProgLog \(late.key), updating since \(since), must be ready first: see its status"
+    return
+      "ProgLog \(late.key), updating since \(since), has a server that has not come up with this change: see its status"
   }
 
   /// The log cannot use its turn: the API server refuses the change, say, or somebody has paused it. It asks again when it is looked at next.
@@ -92,6 +101,7 @@ struct RolloutTurns: Sendable, Hashable {
   mutating func forget(_ log: ObjectKey) {
     unseen.remove(log)
     underWay[log] = nil
+    idleSince[log] = nil
     waiting.remove(log)
     verdicts[log] = nil
   }

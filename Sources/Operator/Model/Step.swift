@@ -153,6 +153,7 @@ struct Step: Sendable, Hashable {
     case replacementRefused = "ReplacementRefused"
     case successorFailed = "SuccessorFailed"
     case restartBlocked = "RestartBlocked"
+    case podCannotStart = "PodCannotStart"
     case issuerUnavailable = "IssuerUnavailable"
     case archiveFailing = "ArchiveFailing"
     case producersRefused = "ProducersRefused"

@@ -85,6 +85,7 @@ extension Planner {
     if hasPassed(Self.schedulingTimeout, since: pod.unschedulableSince) {
       return failure(.refuse, .podUnschedulable, why)
     }
+    if let obstacle = Self.whyCannotStart(pod) { return failure(.refuse, .podCannotStart, obstacle) }
     let report = cluster.reports[pod.name]
     let server = pod.status["containerStatuses"]?.array?.first(where: Self.isServer)
     if report == nil, let crash = server.flatMap(Self.crashLoop) { return failure(.refuse, .serverCrashing, crash) }
@@ -106,13 +107,39 @@ extension Planner {
     return isStarting ? pending(.podNotReady, reference, because: because) : failure(.await, .podNotReady, because)
   }
 
+  /// Describes a container that the kubelet cannot start, in words that stay the same while it retries.
+  private static func whyCannotStart(_ pod: KubernetesObject) -> String? {
+    for container in ["initContainerStatuses", "containerStatuses"].flatMap({ pod.status[$0]?.array ?? [] }) {
+      let name = container["name"]?.string ?? Names.container
+      let waiting = container[path: "state", "waiting"]
+      switch waiting?["reason"]?.string {
+      case "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName":
+        let asked = ["initContainers", "containers"].flatMap { pod.spec[$0]?.array ?? [] }.first {
+          $0["name"]?.string == name
+        }
+        let image = (asked ?? container)["image"]?.string ?? ""
+        return "its node cannot pull the image \(image): check the name and spec.imagePullSecrets, or on Kind run "
+          + "'kind load docker-image \(image)'"
+      case "CreateContainerConfigError", "CreateContainerError":
+        return "its container \(name) cannot be created: \((waiting?["message"]?.string ?? "").prefix(longestQuote))"
+      default:
+        // A restore has a step of its own, and so has the server.
+        guard name != Names.container, name != Names.restoreContainer, container["ready"] != true,
+          let crash = crashLoop(container)
+        else { continue }
+        return crash
+      }
+    }
+    return nil
+  }
+
   /// A pod that has never been ready has had that condition since its kubelet took it, which may be in the next second.
   private static func wasReady(_ pod: KubernetesObject) -> Bool {
     guard let start = pod.status["startTime"]?.string.flatMap(OperatorClock.seconds(of:)) else { return false }
     return (pod.readinessChange ?? start) > start + 1
   }
 
-  /// Describes a server that has ended again after a restart, with its last words.
+  /// Describes a container that has ended again after a restart, with its last words.
   private static func crashLoop(_ container: JSONValue) -> String? {
     let isRunning = container[path: "state", "running"] != nil
     guard (container["restartCount"]?.integer ?? 0) >= (isRunning ? 2 : 1),
@@ -122,7 +149,8 @@ extension Planner {
     if times.count == 2, times[1] - times[0] > stableRun { return nil }
     let exit = "\(end["reason"]?.string ?? "Error"), exit code \(end["exitCode"]?.integer ?? 0)"
     let words = end["message"]?.string.flatMap(lastWords) ?? "see 'kubectl logs --previous'"
-    return "logd keeps ending (\(exit)): \(words.prefix(longestQuote))"
+    let title = isServer(container) ? "logd" : "its container \(container["name"]?.string ?? "")"
+    return "\(title) keeps ending (\(exit)): \(words.prefix(longestQuote))"
   }
 
   /// The cause in a server's last output. It has no timestamp, which would change the status with every restart.

@@ -33,11 +33,14 @@ extension Planner {
     conditions += [problem, situation?.resizingCondition].compactMap(\.self)
     if let held = held(assessment) { conditions.append(held) }
     if let overlap = assessment.valid?.situation.grantsOverlap { conditions.append(overlap) }
-    let underWay = ready.isTrue ? steps.first(where: \.isUnderWay) : nil
-    let readyGeneration = underWay == nil ? nil : generationServed(before: resource)
-    // Helm 4 and Flux (kstatus) do not read the generation of a condition, and wait for as long as there is one of this name.
-    if let underWay, readyGeneration != nil {
-      conditions.append(Condition(.reconciling, true, underWay.reason.rawValue, underWay.sentence))
+    let underWay = steps.first(where: \.isUnderWay)
+    let unapplied = steps.first { $0.isRefused && Step.Reason.unapplied.contains($0.reason) }
+    let readyGeneration = ready.isTrue && (underWay ?? unapplied) != nil ? generationServed(before: resource) : nil
+    // Helm 4 and Flux (kstatus) do not read the generation of a condition. They wait while there is one named Reconciling, and give up at
+    // one named Stalled.
+    if readyGeneration != nil, let step = underWay ?? unapplied {
+      conditions.append(
+        Condition(underWay == nil ? .stalled : .reconciling, true, step.reason.rawValue, step.sentence))
     }
     status.setConditions(conditions, of: resource, now: now, readyGeneration: readyGeneration)
     return status
@@ -87,7 +90,7 @@ extension Planner {
     status.selector = Names.selectorText(situation.name)
     status.endpoint =
       "\(Names.clientService(situation.name)).\(builder.identity.namespace).svc:\(Port.rpc.number)"
-    status.image = observation.statefulSet?.spec[path: "template", "spec"].flatMap(Self.serverImage)?.string
+    status.image = runningImage(situation)
     status.tlsMode = builder.inputs.tlsMode
     let users = builder.usersWithSecrets.filter { $0.owner == nil }
     let secrets = users.map { user in
@@ -111,6 +114,18 @@ extension Planner {
     describeClusterVersion(situation, in: &status)
     describeRecovery(situation, in: &status)
     situation.describeTeams(in: &status)
+  }
+
+  /// Returns the image that is in force: the former one for as long as a server runs it, or none runs at all.
+  private func runningImage(_ situation: Situation) -> String? {
+    let observation = situation.observation
+    let running = observation.pods.filter(\.isReady).compactMap { Self.serverImage($0.spec)?.string }
+    if let former = observation.status.image,
+      running.isEmpty && situation.builder.inputs.hasCluster || running.contains(former)
+    {
+      return former
+    }
+    return running.first ?? observation.statefulSet?.spec[path: "template", "spec"].flatMap(Self.serverImage)?.string
   }
 
   private func ready(_ steps: [Step], _ resource: KubernetesObject, _ spec: ProgLogSpec?) -> Condition {
@@ -215,6 +230,11 @@ extension Step.Reason {
     .externalCertificateInvalid, .externalCertificatePending, .zoneUnavailable, .configurationPending,
     .localBytesTooLarge, .quorumColocated, .replacementRefused, .issuerUnavailable, .certificatePending,
     .registryUnavailable, .restartBlocked,
+  ]
+
+  /// Those of them that keep a part of the spec from being applied, until a person acts.
+  static let unapplied: Set<Step.Reason> = [
+    .restartBlocked, .storageImmutable, .storageUnavailable, .serviceImmutable, .addressInvalid, .routeUnsupported,
   ]
 }
 

@@ -7,6 +7,7 @@ struct Condition: Sendable, Hashable {
     case progressing = "Progressing"
     case degraded = "Degraded"
     case reconciling = "Reconciling"
+    case stalled = "Stalled"
     case problemReported = "ProblemReported"
     case resizing = "Resizing"
     case held = "Held"

@@ -43,8 +43,7 @@ import Testing
   @Test(
     "an undeleted topic stays",
     arguments: [
-      (37_255 as UInt64, TraceTeams.UnseenReturn.afterCheckOfRestoredMarks), (42_379, .renamedWhilePending),
-      (68_842, .renamedWhilePending),
+      (37_255 as UInt64, TraceTeams.UnseenReturn.afterCheckOfRestoredMarks), (68_842, .renamedWhilePending),
     ])
   func undeleted(seed: UInt64, situation: TraceTeams.UnseenReturn) {
     let world = Trace(seed: seed, hasQueues: false).run()
