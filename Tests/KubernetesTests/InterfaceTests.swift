@@ -50,6 +50,8 @@ struct InterfaceTests {
     WrongSpec(spec: #"{"tls": {"mode": "Secrets"}}"#, says: ["secretPrefix"]),
     WrongSpec(spec: #"{"tls": {"leafLifetime": "10m"}}"#, says: ["leafLifetime", "1h"]),
     WrongSpec(spec: #"{"tls": {"trustGracePeriod": "48h"}}"#, says: ["trustGracePeriod", "24h"]),
+    WrongSpec(spec: #"{"tls": {"trustGracePeriod": "2d"}}"#, says: ["trustGracePeriod", "24h"]),
+    WrongSpec(spec: #"{"settings": {"merge-rate": "fast"}}"#, says: ["spec.settings.merge-rate", "not a valid size"]),
     WrongSpec(spec: #"{"log": {"maxRecordBytes": 67108864}}"#, says: ["maxRecordBytes", "67108864"]),
     WrongSpec(spec: #"{"access": {"overrides": [{"pod": "other-0"}]}}"#, says: ["overrides", "pod"]),
     WrongSpec(

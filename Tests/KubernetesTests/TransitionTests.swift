@@ -63,8 +63,10 @@ struct TransitionTests {
   private func restarts(_ load: inout LoadedLog) async throws {
     let log = load.log
     try await load.goes(through: "new settings", restarting: .all) {
-      try await log.patch(#"{"spec":{"logLevel":"debug","schemaRegistry":true}}"#)
+      let settings = #""settings":{"merge-rate":"96MiB","no-direct-io":true}"#
+      try await log.patch(#"{"spec":{"logLevel":"debug","schemaRegistry":true,"versionDelay":"1d",\#(settings)}}"#)
     }
+    try await onCall(log)
     let registry = try await ServiceRegistry(log)
     let schema = #"{"name":"Order","type":"record","fields":[]}"#
     let id = try await registry.register(schema, subject: "log-value")
@@ -91,6 +93,21 @@ struct TransitionTests {
       try await Cluster.eventually("a pod goes") { () -> Void? in try await log.pods().count < before.count ? () : nil }
       try await OperatorOutage.during { try await Cluster.killOperator() }
     }
+  }
+
+  /// The commands that the alerts' pages begin with, and the settings that the servers have.
+  private func onCall(_ log: ProgLogResource) async throws {
+    let exec = ["exec", "-n", log.namespace, "sts/\(log.name)", "--"]
+    let settings = try await Cluster.tryKubectl(
+      exec + ["logd", "--config-file=/etc/proglog/logd.yaml", "--check-config"])
+    #expect(settings.output.contains("merge-rate: 96MiB"), "\(settings)")
+    let plain = try await Cluster.tryKubectl(exec + ["logctl", "cluster", "status"])
+    #expect(plain.status == 0 && plain.output.contains("\(log.name)-2"), "\(plain)")
+    let plugin = try await run(
+      Products.path("kubectl-proglog"), ["logctl", "-n", log.namespace, "--log", log.name, "cluster", "status"])
+    #expect(plugin.status == 0 && plugin.output.contains("\(log.name)-2"), "\(plugin)")
+    let refused = try await run(Products.path("logctl"), ["cluster", "status"] + log.clientFlags())
+    #expect(refused.errors.contains("kubectl proglog logctl cluster status"), "\(refused)")
   }
 
   private func isMadeAnew(_ pod: String, _ before: String?, _ log: ProgLogResource) async throws {

@@ -59,7 +59,7 @@ import Yams
     "imagePullSecrets": [["name": "registry"]], "imagePullSecrets[].name": "other", "logLevel": "debug",
     "log.maxStoreBytes": 4_194_304, "log.maxIndexBytes": 65_536, "log.maxRecordBytes": 2048, "log.maxBatchBytes": 4096,
     "log.retentionBytes": 1_073_741_824, "log.retentionAge": "168h", "log.eraseWithin": "90d",
-    "log.offsetsRetention": "45d", "http.values": "Text",
+    "log.offsetsRetention": "45d", "http.values": "Text", "settings": ["merge-rate": "64MiB"],
     "storage.size": "2Gi", "storage.growTo": "9Gi",
     "storage.storageClassName": "fast", "storage.retention.whenDeleted": "Delete",
     "storage.retention.whenScaled": "Retain", "access.type": "NodePort", "access.annotations": ["a": "b"],
@@ -219,6 +219,8 @@ import Yams
         let map = { JSONValue.object(Dictionary(uniqueKeysWithValues: (0..<$0).map { ("k\($0)", "1") })) }
         _ = try decode(path, map(most))
         #expect(throws: InvalidSpec.self, "spec.\(path)") { try decode(path, map(most + 1)) }
+        // A schema cannot bound a value that may also be a number or a boolean.
+        if path == "settings" { continue }
         let longest = try #require(leaf[path: "additionalProperties", "maxLength"]?.integer.map(Int.init))
         #expect(throws: InvalidSpec.self, "spec.\(path)") {
           try decode(path, ["k": .string(String(repeating: "1", count: longest + 1))])
@@ -236,9 +238,8 @@ import Yams
   /// Texts that both take, or neither.
   static let texts: [(path: String, allowed: [String], refused: [String])] = [
     ("imagePullSecrets[].name", ["a", "a.b-c"], ["A", "-a", "a-", "a..b", "a."]),
-    ("log.retentionAge", ["0s", "500ms", "1000000d"], ["1", "h", "-1h", "1000001h", "1w", "1h30m"]),
-    ("log.offsetsRetention", ["1s", "45d"], ["0s", "1", "500ms", "1w"]),
-    ("log.eraseWithin", ["0s", "90d"], ["1", "500ms", "1w"]),
+    ("log.retentionAge", ["0s", "500ms", "1000000d", "1w", "1h30m"], ["1", "h", "-1h"]),
+    ("log.offsetsRetention", ["1s", "45d", "1000000d"], ["1"]), ("log.eraseWithin", ["0s", "90d"], ["1"]),
     ("storage.growTo", ["500Gi", "1.5T"], ["much", "-1Gi", "100m"]),
     ("storage.storageClassName", ["gp3", "a.b"], ["Fast", "a/b", ".a"]),
     ("access.overrides[].loadBalancerIP", ["10.0.0.1", "2001:db8::1"], ["host"]),
@@ -252,7 +253,7 @@ import Yams
     ),
     ("leader.preferredZone", ["eu-west-1a", "1"], ["a b", "-a"]),
     ("access.loadBalancerClass", ["internal", "example.com/Internal_1"], ["/a", "a/", "a b", "-a"]),
-    ("tls.leafLifetime", ["1h", "1h0m", "90m", "3600s"], ["1", "1d", "1m1h", "h", "100000h", "1.5h"]),
+    ("tls.leafLifetime", ["1h", "1h0m", "90m", "3600s", "90d", "1.5h"], ["1", "h", "1y"]),
     ("tls.secretPrefix", ["log", "a.b"], ["Log", "log-"]),
     ("acl.rules[].subject", ["alice", "CN of a, b", "billing.example.com"], ["", "a\nb", "a\u{7F}"]),
     ("acl.configMap", ["rules"], ["Rules"]),
@@ -269,12 +270,12 @@ import Yams
     ("kafka.usersSecret", ["users", "a.b-1"], ["Users", "a/b"]),
     ("archive.url", ["s3://b", "s3://b/f/g/"], ["b", "s3://", "s3://b/..", "s3://b/$(X)"]),
     ("archive.endpoint", ["https://a.b", "http://[::1]:9000/"], ["a.b", "http://a/b"]),
-    ("archive.interval", ["1s"], ["0s", "1"]), ("archive.retention", ["1m", "30d"], ["0d", "5s"]),
+    ("archive.interval", ["1s", "999s", "1m30s"], ["1"]), ("archive.retention", ["1m", "99999d", "1d12h"], ["1"]),
     ("restore.time", ["2026-11-21T15:04:05+01:00"], ["1h", "2026-11-21"]),
-    ("replaceAfter", ["10s", "1h30m"], ["1d", "15"]),
+    ("replaceAfter", ["10s", "1h30m", "1d"], ["15"]),
     ("tls.issuerRef.name", ["ca", "a.b"], ["A", "a b"]), ("tls.issuerRef.kind", ["ClusterIssuer"], ["a b"]),
     ("tls.issuerRef.group", ["cert-manager.io"], ["cert-manager.io/v1"]),
-    ("versionDelay", ["0s", "24h"], ["1d", "1"]),
+    ("versionDelay", ["0s", "24h", "1d"], ["1"]),
   ]
 
   @Test("both take the same texts", arguments: texts)
@@ -288,6 +289,31 @@ import Yams
       #expect(text.wholeMatch(of: pattern) == nil, "the CRD takes \(text) as spec.\(path)")
       #expect(throws: InvalidSpec.self, "spec.\(path)") { try decode(path, .string(text)) }
     }
+  }
+
+  @Test("all durations have one pattern, and no rule gives days to CEL, which has none")
+  func durations() throws {
+    let pattern = try #require(leaves(schema)["replaceAfter"]?["pattern"])
+    let topics = try Self.document("crd/proglogtopics.proglog.io.yaml")[path: "spec", "versions"]?.array?.first
+    let ofTopics = try #require(topics?[path: "schema", "openAPIV3Schema", "properties", "spec"])
+    #expect(leaves(ofTopics)["retentionAge"]?["pattern"] == pattern)
+    for (path, value) in Self.other where value.string.flatMap(Syntax.duration) != nil {
+      let leaf = try #require(leaves(schema)[path])
+      #expect(leaf["pattern"] == pattern, "spec.\(path)")
+      for rule in leaf["x-kubernetes-validations"]?.array ?? [] {
+        #expect(rule["rule"]?.string?.hasPrefix("self.contains('d') || self.contains('w') || ") == true, "spec.\(path)")
+      }
+    }
+  }
+
+  @Test(arguments: [
+    ("replaceAfter", "366d"), ("replaceAfter", "9999ms"), ("tls.trustGracePeriod", "2d"), ("archive.interval", "1d"),
+    ("archive.interval", "0s"), ("archive.retention", "0d"), ("log.offsetsRetention", "500ms"),
+    ("log.eraseWithin", "5ms"),
+  ])
+  func `The operator checks the range of a duration in any unit`(path: String, text: String) {
+    let error = #expect(throws: InvalidSpec.self) { try decode(path, .string(text)) }
+    #expect(error?.field == "spec.\(path)")
   }
 
   @Test("every sample can be carried out", arguments: ["proglog", "kind", "cloud", "plaintext"])
@@ -385,7 +411,7 @@ import Yams
   @Test("every rule says what is wrong")
   func rules() {
     let rules = everything(schema).flatMap { $0["x-kubernetes-validations"]?.array ?? [] }
-    #expect(rules.count == 18)
+    #expect(rules.count == 21)
     for rule in rules {
       #expect((rule["message"]?.string?.count ?? 0) > 10)
       // The operator decides which transitions are allowed: it can carry out more than a rule can express.

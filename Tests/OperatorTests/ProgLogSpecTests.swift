@@ -38,8 +38,8 @@ import Testing
       (["log": ["maxBatchBytes": 67_108_865]], "spec.log.maxBatchBytes must be 1 to 67108864"),
       (["log": ["retentionBytes": -1]], "spec.log.retentionBytes must be 0 to"),
       (
-        ["log": ["retentionAge": "1h30m"]],
-        "spec.log.retentionAge must be a number up to 1000000 followed by ms, s, m, h or d"
+        ["log": ["retentionAge": "a week"]],
+        "spec.log.retentionAge must be a duration, such as 7d or 1h30m"
       ),
       (["storage": ["size": "-1Gi"]], "spec.storage.size must be a quantity of bytes"),
       (["storage": ["size": "0"]], "spec.storage.size must be a quantity of bytes"),
@@ -284,13 +284,16 @@ import Testing
 
   @Test(
     "lengths of time are read",
-    arguments: [("2160h", 7_776_000), ("10m", 600), ("30s", 30), ("1h0m5s", 3605), ("99999h", 359_996_400)])
-  func durations(text: String, seconds: Int64) { #expect(DurationText.seconds(text) == seconds) }
+    arguments: [
+      ("2160h", 7_776_000), ("10m", 600), ("30s", 30), ("1h0m5s", 3605), ("99999h", 359_996_400), ("1d", 86_400),
+      ("1w1.5h", 610_200), ("000h05m", 300), ("1000000d", 86_400_000_000),
+    ])
+  func durations(text: String, seconds: Int64) { #expect(Syntax.duration(text) == .seconds(seconds)) }
 
   @Test(
     "what is no length of time is none",
-    arguments: ["", "h", "1", "1d", "-1h", "+1h", "1m1h", "1h1h", "1.5h", "999999h"])
-  func notDurations(text: String) { #expect(DurationText.seconds(text) == nil) }
+    arguments: ["", "h", "1", "1y", "-1h", "+1h", "1000001d", "99999999999999999999w"])
+  func notDurations(text: String) { #expect(Syntax.duration(text) == nil) }
 
   @Test(
     "names that Kubernetes could not make labels and Services of are refused",

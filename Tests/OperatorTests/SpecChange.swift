@@ -26,6 +26,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("imagePullPolicy", restarts: true) { $0.imagePullPolicy = .always },
     SpecChange("imagePullSecrets", restarts: true) { $0.imagePullSecrets = ["registry"] },
     SpecChange("logLevel", restarts: true) { $0.logLevel = .debug },
+    SpecChange("settings", restarts: true) { $0.settings = ["merge-rate": "64MiB"] },
   ]
 
   private static let log = [

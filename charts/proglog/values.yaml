@@ -23,6 +23,9 @@ imagePullSecrets: []
 # trace, debug, info, notice, warning, error or critical
 logLevel: info
 
+# More settings of logd by their names, such as {merge-rate: 64MiB, max-staleness: 1m}.
+settings: {}
+
 log: {}
   # Sizes in bytes at which a segment is full.
   # maxStoreBytes: 67108864

@@ -91,10 +91,12 @@ spec:
                   type: string
                   maxLength: 52
                   pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$'
+            # CEL's duration() knows no days or weeks, so the operator checks the range of a duration that has them.
             # Maps are nullable: when a server-side apply takes the last entry out of one, the API server leaves null in its place.
             spec:
               description: >-
                 The desired state. Every field is optional; `spec: {}` is a working log with three servers.
+                A duration is one or more numbers with ms, s, m, h, d or w, such as 7d or 1h30m.
               type: object
               x-kubernetes-validations:
                 - rule: >-
@@ -280,29 +282,43 @@ spec:
                       maximum: 1125899906842624
                     retentionAge:
                       description: >-
-                        The age at which records expire in topics without an age of their own, except compacted ones: a
-                        number with ms, s, m, h or d, such as 168h. If omitted or 0s, there is no age limit.
+                        The age at which records expire in topics without an age of their own, except compacted ones,
+                        such as 7d. If omitted or 0s, there is no age limit.
                       type: string
                       minLength: 2
-                      maxLength: 16
-                      pattern: '^(1000000|[0-9]{1,6})(ms|s|m|h|d)$'
+                      maxLength: 24
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
                     offsetsRetention:
                       description: >-
-                        How long an unused consumer group keeps its offsets, as Kafka's offsets.retention.minutes: a number
-                        with s, m, h or d. Time in which the log is down or hibernated does not count. If omitted, 7d.
+                        How long an unused consumer group keeps its offsets, as Kafka's offsets.retention.minutes, such as
+                        45d. Time in which the log is down or hibernated does not count. If omitted, 7d.
                       type: string
                       minLength: 2
-                      maxLength: 16
-                      pattern: '^(1000000|[1-9][0-9]{0,5})(s|m|h|d)$'
+                      maxLength: 24
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
+                      x-kubernetes-validations:
+                        - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('1s')
+                          message: must be 1s or more
                     eraseWithin:
                       description: >-
-                        How soon deleted, expired and superseded records must leave all volumes and the archive: a number
-                        with s, m, h or d. It must be longer than the archive's retention. If omitted, 7d plus that
+                        How soon deleted, expired and superseded records must leave all volumes and the archive, such as
+                        30d. It must be longer than the archive's retention. If omitted, 7d plus that
                         retention; 0s sets no deadline.
                       type: string
                       minLength: 2
-                      maxLength: 16
-                      pattern: '^(1000000|[0-9]{1,6})(s|m|h|d)$'
+                      maxLength: 24
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
+                settings:
+                  description: >-
+                    More settings of logd by their names, such as merge-rate, max-staleness or token-issuer. Write several
+                    values with commas, and mount files with volumes and volumeMounts. An unknown name, a wrong value, or
+                    a setting that the operator or another field decides makes the spec invalid, and restarts nothing.
+                    Any other change restarts the servers.
+                  type: object
+                  nullable: true
+                  maxProperties: 64
+                  additionalProperties:
+                    x-kubernetes-preserve-unknown-fields: true
                 http:
                   description: The JSON API.
                   type: object
@@ -601,9 +617,9 @@ spec:
                   type: string
                   minLength: 2
                   maxLength: 24
-                  pattern: '^([0-9]{1,5}h)?([0-9]{1,6}m)?([0-9]{1,8}s)?$'
+                  pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
                   x-kubernetes-validations:
-                    - rule: duration(self) >= duration('10s') && duration(self) <= duration('8760h')
+                    - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('10s') && duration(self) <= duration('8760h')
                       message: must be 10s to 8760h
                 tls:
                   description: >-
@@ -636,10 +652,10 @@ spec:
                       type: string
                       minLength: 2
                       maxLength: 24
-                      pattern: '^([0-9]{1,5}h)?([0-9]{1,6}m)?([0-9]{1,8}s)?$'
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
                       default: 2160h
                       x-kubernetes-validations:
-                        - rule: duration(self) >= duration('1h') && duration(self) <= duration('87600h')
+                        - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('1h') && duration(self) <= duration('87600h')
                           message: must be 1h to 87600h
                     trustGracePeriod:
                       description: >-
@@ -649,10 +665,10 @@ spec:
                       type: string
                       minLength: 2
                       maxLength: 24
-                      pattern: '^([0-9]{1,5}h)?([0-9]{1,6}m)?([0-9]{1,8}s)?$'
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
                       default: 10m
                       x-kubernetes-validations:
-                        - rule: duration(self) <= duration('24h')
+                        - rule: self.contains('d') || self.contains('w') || duration(self) <= duration('24h')
                           message: must be 0s to 24h
                     secretPrefix:
                       description: >-
@@ -1225,7 +1241,7 @@ spec:
                     cannot come back; until then, setting the image back works. An empty log of version 1 does not wait.
                   type: string
                   maxLength: 24
-                  pattern: '^([0-9]{1,5}h)?([0-9]{1,6}m)?([0-9]{1,8}s)?$'
+                  pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
                   default: 24h
                 kafka:
                   description: Settings for clients that speak Kafka's protocol.
@@ -1427,13 +1443,19 @@ spec:
                     interval:
                       description: How often new records are uploaded, which is how much a restore may lack. Absent means 10s.
                       type: string
-                      maxLength: 4
-                      pattern: '^[1-9][0-9]{0,2}s$'
+                      maxLength: 24
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
+                      x-kubernetes-validations:
+                        - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('1s') && duration(self) <= duration('999s')
+                          message: must be 1s to 999s
                     retention:
                       description: How far back a restore can go. Absent means 7d.
                       type: string
-                      maxLength: 6
-                      pattern: '^[1-9][0-9]{0,4}[mhd]$'
+                      maxLength: 24
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
+                      x-kubernetes-validations:
+                        - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('1m')
+                          message: must be 1m or more
                     localBytes:
                       description: >-
                         Beyond this size, such as 20Gi, the oldest records leave the volumes, and the bucket has their only copy. About half of
@@ -1510,7 +1532,7 @@ spec:
                   description: Where clients in the cluster connect, as host:port.
                   type: string
                 image:
-                  description: The image of the servers.
+                  description: The image that the servers run. During a change, the former one until none runs it.
                   type: string
                 tlsMode:
                   description: The TLS mode in force; spec.tls.mode is the desired one.
@@ -1905,7 +1927,8 @@ spec:
                   description: >-
                     Ready (everything in the spec is in place and working), Progressing (steps are in progress or
                     waiting) and Degraded (a person has to act). Reconciling is present only while a ready log does not match a
-                    changed spec yet. Held (retention and merges are paused) is present once the log has had a hold.
+                    changed spec yet, and Stalled instead if a person has to act first. Held (retention and merges are
+                    paused) is present once the log has had a hold.
                     GrantsOverlap is present while a prefix of spec.grants takes names from another namespace, or is shared.
                   type: array
                   x-kubernetes-list-type: map
@@ -1916,7 +1939,7 @@ spec:
                     required: [type, status, reason, message, lastTransitionTime]
                     properties:
                       type:
-                        description: Ready, Progressing, Degraded, Reconciling, ProblemReported, Resizing, Held or GrantsOverlap.
+                        description: Ready, Progressing, Degraded, Reconciling, Stalled, ProblemReported, Resizing, Held or GrantsOverlap.
                         type: string
                       status:
                         description: True, False or Unknown.

@@ -104,8 +104,8 @@ spec:
                     How long records are kept at least, such as 7d. It replaces the ProgLog's spec.log.retentionAge, and may be longer or shorter.
                     Absent means that the log's applies.
                   type: string
-                  maxLength: 16
-                  pattern: '^[0-9]{1,7}(ms|s|m|h|d)$'
+                  maxLength: 24
+                  pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
                 retentionBytes:
                   description: >-
                     How many bytes each partition keeps at least, such as 1048576 or 1Gi. Topics with neither retentionAge nor retentionBytes

@@ -24,6 +24,19 @@ package struct RawSettings: Sendable, Equatable {
     values = Dictionary(uniqueKeysWithValues: flags.map { ($0, Value(text: $1, origin: "--\($0.rawValue)")) })
   }
 
+  /// From values by the settings' exact names, which are also their origins.
+  init(named texts: [String: String]) throws(ConfigurationError) {
+    for (name, text) in texts.sorted(by: { $0.key < $1.key }) {
+      guard let key = SettingKey(rawValue: name) else {
+        let guess = SettingKey(spelled: name) ?? SettingKey.nearest(to: name)
+        throw ConfigurationError(
+          origin: name, problem: "logd has no such setting",
+          allowed: guess.map { "did you mean \"\($0.rawValue)\"?" } ?? "'logd --help' lists them")
+      }
+      values[key] = Value(text: text, origin: name)
+    }
+  }
+
   /// With `dev`, sets what it stands for, unless that was set otherwise.
   package mutating func addDevelopmentDefaults() {
     // A value that cannot be read is reported with all others.

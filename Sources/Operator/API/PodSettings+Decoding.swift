@@ -49,7 +49,7 @@ extension ProgLogSpec.PodAdditions {
       where: Syntax.isVariableName
     ) { name, entry throws(InvalidSpec) in
       guard !name.hasPrefix("LOGD_"), name != Names.podAddressVariable else {
-        throw entry.invalid("name", "is reserved: set logd's options through the spec")
+        throw entry.invalid("name", "is reserved: set logd's options in spec.settings")
       }
     }
     volumes = try Self.named(
@@ -129,7 +129,7 @@ extension ProgLogSpec.PodAdditions {
   }
 
   /// Whether a path is that of a directory or leads below it.
-  private static func isWithin(_ path: String, _ directory: String) -> Bool {
+  static func isWithin(_ path: String, _ directory: String) -> Bool {
     path.split(separator: "/").starts(with: directory.split(separator: "/"))
   }
 }

@@ -50,12 +50,10 @@ extension ProgLogSpec.Archive {
   init?(_ reader: SpecReader) throws(InvalidSpec) {
     guard let bucket = try ProgLogSpec.Bucket(reader) else { return nil }
     self.bucket = bucket
-    interval = try reader.string("interval", longest: 4, allowed: "1s to 999s") {
-      $0.wholeMatch(of: /[1-9][0-9]{0,2}s/) != nil
+    interval = try reader.durationText("interval", allowed: "1s to 999s, such as 10s") {
+      $0 >= .seconds(1) && $0 <= .seconds(999)
     }
-    retention = try reader.string("retention", longest: 6, allowed: "a number followed by m, h or d, such as 30d") {
-      $0.wholeMatch(of: /[1-9][0-9]{0,4}[mhd]/) != nil
-    }
+    retention = try reader.durationText("retention", allowed: "1m or more, such as 30d") { $0 >= .seconds(60) }
     localBytes = try reader.byteCount("localBytes", in: (8 << 20)...(1 << 50))
   }
 }

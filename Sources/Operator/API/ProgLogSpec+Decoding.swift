@@ -26,6 +26,7 @@ extension ProgLogSpec {
     try readImage(reader)
     logLevel = try reader.choice("logLevel") ?? logLevel
     log = try LogSettings(reader.object("log"))
+    settings = try ServerSettings.read(reader)
     httpValues = try reader.object("http").choice("values") ?? httpValues
     storage = try Storage(reader.object("storage"))
     access = try Access(reader.object("access"), log: resource.name)
@@ -98,8 +99,8 @@ extension ProgLogSpec {
   private func checkErasure(_ reader: SpecReader) throws(InvalidSpec) {
     let (leastMargin, defaultRetention) = (Duration.seconds(10), "7d")
     let retention = archive.map { $0.retention ?? defaultRetention }
-    guard let deadline = log.eraseWithin.flatMap(Syntax.logdDuration), deadline != .zero,
-      deadline < leastMargin + (retention.flatMap(Syntax.logdDuration) ?? .zero)
+    guard let deadline = log.eraseWithin.flatMap(Syntax.duration), deadline != .zero,
+      deadline < leastMargin + (retention.flatMap(Syntax.duration) ?? .zero)
     else { return }
     throw reader.invalid(
       "eraseWithin",
@@ -151,15 +152,11 @@ extension ProgLogSpec.LogSettings {
     maxBatchBytes = try reader.integer("maxBatchBytes", in: 1...(64 << 20))
     // 1 PiB is there to catch a wrong unit.
     retentionBytes = try reader.integer("retentionBytes", in: 0...(1 << 50))
-    retentionAge = try reader.string(
-      "retentionAge", longest: 16, allowed: "a number up to 1000000 followed by ms, s, m, h or d, such as 168h",
-      where: Syntax.isLogdDuration)
-    eraseWithin = try reader.string(
-      "eraseWithin", longest: 16, allowed: "a number up to 1000000 followed by s, m, h or d, such as 30d"
-    ) { Syntax.isLogdDuration($0) && !$0.hasSuffix("ms") }
-    offsetsRetention = try reader.string(
-      "offsetsRetention", longest: 16, allowed: "a number from 1 to 1000000 followed by s, m, h or d, such as 45d"
-    ) { Syntax.isLogdDuration($0) && !$0.hasSuffix("ms") && !$0.hasPrefix("0") }
+    retentionAge = try reader.durationText("retentionAge", allowed: "a duration, such as 7d or 1h30m")
+    eraseWithin = try reader.durationText("eraseWithin", allowed: "a duration, such as 30d")
+    offsetsRetention = try reader.durationText("offsetsRetention", allowed: "1s or more, such as 45d") {
+      $0 >= .seconds(1)
+    }
     let storeBytes = maxStoreBytes ?? Self.defaultStoreBytes
     if let record = maxRecordBytes, record + Self.recordOverheadBytes > storeBytes {
       throw reader.invalid(

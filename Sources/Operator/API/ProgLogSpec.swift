@@ -20,6 +20,8 @@ struct ProgLogSpec: Sendable, Hashable {
   var imagePullSecrets: [String] = []
   var logLevel = LogLevel.info
   var log = LogSettings()
+  /// More settings of logd, by their names; see `ServerSettings`.
+  var settings: [String: String] = [:]
   var httpValues = HTTPValues.base64
   var storage = Storage()
   var access = Access()

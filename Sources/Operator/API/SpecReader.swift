@@ -55,12 +55,17 @@ struct SpecReader {
     return number
   }
 
-  /// Seconds of a text such as `2160h`.
+  /// A duration as it is written, for logd to read.
+  func durationText(
+    _ name: String, allowed: String, where isAllowed: (Duration) -> Bool = { _ in true }
+  ) throws(InvalidSpec) -> String? {
+    try string(name, longest: 24, allowed: allowed) { Syntax.duration($0).map(isAllowed) ?? false }
+  }
+
+  /// The whole seconds of a duration.
   func seconds(_ name: String, in range: ClosedRange<Int64>, allowed: String) throws(InvalidSpec) -> Int64? {
-    let text = try string(name, longest: 24, allowed: allowed) { text in
-      DurationText.seconds(text).map(range.contains) ?? false
-    }
-    return text.flatMap(DurationText.seconds)
+    let text = try durationText(name, allowed: allowed) { range.contains($0.components.seconds) }
+    return text.flatMap(Syntax.duration)?.components.seconds
   }
 
   func choice<Choice: RawRepresentable & CaseIterable>(_ name: String) throws(InvalidSpec) -> Choice?

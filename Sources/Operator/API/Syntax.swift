@@ -1,4 +1,5 @@
 import Certificates
+import ConfigFiles
 
 /// The syntax of names, addresses and keys in Kubernetes and in certificates. The CRD has the same rules, as far as
 /// patterns can express them.
@@ -55,17 +56,8 @@ enum Syntax {
     return length <= bytes.count * 8
   }
 
-  static func isLogdDuration(_ text: String) -> Bool { logdDuration(text) != nil }
-
-  /// A length of time as logd reads it: `500ms`, `30s`, `10m`, `168h`, `7d`.
-  static func logdDuration(_ text: String) -> Duration? {
-    let units: [Substring: Duration] = [
-      "ms": .milliseconds(1), "s": .seconds(1), "m": .seconds(60), "h": .seconds(3600), "d": .seconds(86_400),
-    ]
-    let digits = text.prefix { $0.isASCII && $0.isNumber }
-    guard let number = number(digits), number <= 1_000_000 else { return nil }
-    return units[text.dropFirst(digits.count)].map { $0 * number }
-  }
+  /// Every duration of every resource is read as logd reads its own: `500ms`, `1h30m`, `7d`.
+  static func duration(_ text: String) -> Duration? { try? ConfigFiles.Quantity.duration(text) }
 
   /// The maximum length of a topic's name, in characters.
   static let longestTopicName = 249
@@ -106,29 +98,6 @@ enum Syntax {
 
   private static func isAlphanumeric(_ byte: UInt8) -> Bool {
     isLowercaseOrDigit(byte) || (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte)
-  }
-}
-
-/// A length of time in whole seconds as Kubernetes writes it: `2160h`, `1h30m`, `30s`.
-enum DurationText {
-  /// The units in the order in which they may follow each other, with how many digits each may have: together less than
-  /// the 292 years that CEL and Go can hold.
-  private static let units: [(letter: Character, seconds: Int64, digits: Int)] = [
-    ("h", 3600, 5), ("m", 60, 6), ("s", 1, 8),
-  ]
-
-  /// Nil for what is none.
-  static func seconds(_ text: String) -> Int64? {
-    var rest = text[...]
-    var total: Int64 = 0
-    for unit in units {
-      let digits = rest.prefix { $0.isASCII && $0.isNumber }
-      guard rest.dropFirst(digits.count).first == unit.letter else { continue }
-      guard digits.count <= unit.digits, let number = Int64(digits) else { return nil }
-      total += number * unit.seconds
-      rest = rest.dropFirst(digits.count + 1)
-    }
-    return rest.isEmpty && !text.isEmpty ? total : nil
   }
 }
 

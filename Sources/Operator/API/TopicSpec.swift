@@ -26,10 +26,8 @@ struct TopicSpec: Sendable, Hashable {
     topic = name ?? resource.name
     // As many as the cluster allows (`TopicTable.maximumPartitionsOfTopic`).
     partitions = Int(try reader.integer("partitions", in: 1...10_000) ?? Int64(partitions))
-    let age = try reader.string(
-      "retentionAge", longest: 16, allowed: "a number up to 1000000 followed by ms, s, m, h or d, such as 168h",
-      where: Syntax.isLogdDuration)
-    retention.age = age.flatMap(Syntax.logdDuration)
+    let age = try reader.durationText("retentionAge", allowed: "a duration, such as 7d or 1h30m")
+    retention.age = age.flatMap(Syntax.duration)
     retention.bytes = try reader.byteCount("retentionBytes", in: 1...(1 << 50)).map { UInt64($0) }
     cleanupPolicy = try reader.choice("cleanupPolicy")
     whenDeleted = try reader.choice("whenDeleted") ?? whenDeleted

@@ -28,6 +28,9 @@ struct OperatorCommand: AsyncParsableCommand {
 
   @OptionGroup var flags: OperatorFlags
 
+  /// ArgumentParser makes the command, so the program cannot pass this as an argument.
+  @TaskLocal fileprivate static var settingsCheck: SettingsCheck?
+
   /// A few series for each ProgLog, and a thousand of those.
   private static var metricLimits: PrometheusRegistry.Limits {
     var limits = PrometheusRegistry.Limits.defaults
@@ -163,7 +166,7 @@ struct OperatorCommand: AsyncParsableCommand {
     return Controller(
       api: api, namespaces: configuration.namespaces,
       defaults: OperatorDefaults(
-        image: configuration.logdImage, operatorNamespace: configuration.leaseNamespace),
+        image: configuration.logdImage, operatorNamespace: configuration.leaseNamespace, settingsCheck: settingsCheck),
       installation: election.installation, isElected: election.service != nil, events: events,
       members: LeaderMembers(AdminMemberClient(), leadership: leadership),
       mirrorClient: configuration.servesMirrors && capabilities.current.hasMirrors ? AdminMemberClient() : nil,
@@ -177,7 +180,7 @@ struct OperatorCommand: AsyncParsableCommand {
 }
 
 /// Where `proglog-operator` begins.
-package func runOperator() async {
+package func runOperator(settingsCheck: @escaping SettingsCheck) async {
   CrashReport.install(program: "proglog-operator")
-  await OperatorCommand.main()
+  await OperatorCommand.$settingsCheck.withValue(settingsCheck) { await OperatorCommand.main() }
 }

@@ -144,7 +144,7 @@ extension ObjectBuilder {
       variables.append(Self.variable("PROGLOG_PROXY_PROTOCOL_FROM", ranges))
     }
     if ioThreads > 0 { variables.append(Self.variable(Self.ioThreadsVariable, "\(ioThreads)")) }
-    return .array(variables + spec.additions.environment)
+    return .array(variables + settingsVariables + spec.additions.environment)
   }
 
   static let ioThreadsVariable = "PROGLOG_IO_THREADS"

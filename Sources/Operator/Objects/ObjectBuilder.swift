@@ -138,9 +138,16 @@ extension ObjectBuilder {
 }
 
 /// The defaults for fields that a ProgLog's spec omits; set on the operator's command line.
-struct OperatorDefaults: Sendable, Hashable {
+struct OperatorDefaults: Sendable, Equatable {
   /// The image of logd.
   var image: String
   /// Where the operator's own pods run; nil: unknown.
   var operatorNamespace: String?
+  /// Nil only in tests that have no `spec.settings`.
+  var settingsCheck: SettingsCheck?
+
+  /// A process has only one check.
+  static func == (left: Self, right: Self) -> Bool {
+    left.image == right.image && left.operatorNamespace == right.operatorNamespace
+  }
 }

@@ -1,3 +1,4 @@
+import Logd
 import Operator
 
-await runOperator()
+await runOperator(settingsCheck: faultOfLogdSettings)
