@@ -263,8 +263,8 @@ package struct ConsumerGroup {
     }
     members[index].joining = call
     if case .joining(let until, isNew: true) = phase {
-      // Others are on their way, too.
-      phase = .joining(until: max(until, now + Self.newGroupDelay), isNew: true)
+      // Others are on their way, too. A repeated request adds no time, or clients that time out would keep each other waiting.
+      if actions.isEmpty { phase = .joining(until: max(until, now + Self.newGroupDelay), isNew: true) }
       return actions
     }
     return actions + beginJoining(now, isNew: isFirst) + finishJoining(now)

@@ -134,6 +134,15 @@ import Testing
     }
   }
 
+  @Test func `A member that joins again does not delay a new group`() {
+    var world = World()
+    for _ in 0..<2 { world.join("a", version: 4) }
+    world.advance(by: .milliseconds(600))
+    world.join("a", version: 4)
+    world.advance(by: .milliseconds(400))
+    #expect(world.takeEvents().last == "a joined 1 by range, leads a")
+  }
+
   @Test func `The first members start together, and get what their leader assigns`() {
     var world = World()
     world.join("a")
