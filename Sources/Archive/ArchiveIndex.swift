@@ -39,7 +39,7 @@ package struct ArchiveIndex: Sendable {
     package var pieces: [Piece]
     package var until: Timestamp
     /// No entry from here on is needed.
-    var end: LogIndex
+    package var end: LogIndex
     /// Says that the wanted time has two places in the log, and which one was taken.
     var note: String?
   }
@@ -66,7 +66,7 @@ package struct ArchiveIndex: Sendable {
   private(set) var runs: [Run] = []
   private var pieceBytes: UInt64 = 0
   /// Sorted by their ends.
-  private(set) var bases: [Base] = []
+  package private(set) var bases: [Base] = []
   /// The sizes of merged files, by name.
   private(set) var files: [String: UInt64] = [:]
   private var fileBytes: UInt64 = 0

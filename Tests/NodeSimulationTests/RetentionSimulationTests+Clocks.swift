@@ -73,6 +73,11 @@ extension RetentionSimulationTests {
     }
   }
 
+  /// In this seed, the clocks go back by three days, and an idle cluster keeps a base from before their second passage.
+  @Test func `A backup counts as erased although its time can be restored`() throws {
+    #expect(throws: Never.self) { try RetentionRun.run(seed: 214_958_580_209_479) }
+  }
+
   /// In this seed, the archive begins 30 days ahead, and the moment follows a correction of 30 days.
   @Test func `A moment can be restored from an archive that begins with a clock that was ahead`() throws {
     #expect(throws: Never.self) { try RetentionRun.run(seed: 190_865_056_807_290) }

@@ -108,6 +108,11 @@ extension RetentionRun {
     for (number, backup) in model.backups.enumerated().reversed() {
       let index = formerIndex(of: backup) ?? current
       let time = Self.timestamp(at: backup.time.now.trueTime)
+      // If the clocks have shown that time again, a restore to it succeeds with a later base.
+      if backup.grounds != nil, index.bases.allSatisfy({ $0.entries.upperBound.rawValue > backup.end }) {
+        try model.observeLoss(ofBackup: number, isBeyondNewest: false, "all bases are later")
+        continue
+      }
       do { _ = try index.backup(at: time) } catch {
         try model.observeLoss(ofBackup: number, isBeyondNewest: index.restorableUntil ?? time < time, "\(error)")
       }

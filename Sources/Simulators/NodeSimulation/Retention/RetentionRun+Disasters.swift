@@ -37,11 +37,12 @@ extension RetentionRun {
     guard site.services.store != nil, !model.isStoreFailing, model.time.clockError == .zero else { return }
     try awaitArchive()
     try settle()
-    let backup = snapshot
+    var backup = snapshot
     let time = Self.timestamp(at: backup.time.now.trueTime)
     note("\(time.rfc3339) is a moment to restore")
     try site.skip(Self.idleUpload)
     try site.wait(for: "a backup of a moment") { (try? archiveIndex?.backup(at: time)) != nil }
+    backup.end = try archiveIndex?.backup(at: time).end.rawValue ?? .max
     model.backups.append(backup)
   }
 

@@ -46,6 +46,8 @@ struct RetentionModel {
     var time: Timeline
     /// The archive's folder at that moment.
     var folder: String?
+    /// The index at which a restore to that moment stops reading.
+    var end = UInt64.max
     var grounds: Grounds?
     /// The store has failed since.
     var precedesOutage = false
