@@ -53,6 +53,17 @@ import Testing
     #expect(erasure.erasedBefore == day(9) && erasure.problem(isHeld: false, ages: Ages(at: day(10))) == nil)
   }
 
+  @Test func `A hold that keeps a deleted topic is reported after the window for undeleting too`() {
+    var state = committed.state
+    let id = TopicID(high: 0, low: 1)
+    state.apply(.create(id: id, name: "t", partitions: 1, settings: TopicSettings()))
+    state.apply(.softDelete(id: id), at: day(1))
+    var erasure = Erasure(Self.schedule, erasedBefore: day(10), now: day(10))
+    let held = CommittedState(state, end: committed.end)
+    erasure.advance(held, requested: LogIndex(0), isHeld: true, ages: Ages(at: day(10)))
+    #expect(erasure.problem(isHeld: true, ages: Ages(at: day(10)))?.hasPrefix("the hold") == true)
+  }
+
   @Test func `Merges go on to the end of a member's segment that has other borders`() {
     var erasure = Erasure(Self.schedule, erasedBefore: day(0), now: day(0))
     sweep(&erasure, on: 4, other: Erasure.Disk(completeAt: LogIndex(0), firstSegment: LogIndex(10)..<LogIndex(20)))

@@ -70,10 +70,8 @@ struct PartitionHistory {
     let latest = source == .span ? ages.latestDate(in: run.times) : ages.date(of: run.times.upperBound)
     var earliest = min(ages.likelyDate(of: run.times.lowerBound), latest)
     // A span across a step back has its lowest timestamp behind the step, but begins before its highest.
-    if source == .span, ages.clockWentBack(after: run.times.upperBound),
-      !ages.clockWentBack(after: run.times.lowerBound)
-    {
-      earliest = min(earliest, ages.likelyDate(of: run.times.upperBound), runs.last?.run.times.lowerBound ?? earliest)
+    if source == .span, case let ofHighest = ages.likelyDate(of: run.times.upperBound), ofHighest < earliest {
+      earliest = min(ofHighest, runs.last?.run.times.lowerBound ?? ofHighest)
     }
     live.times = earliest...latest
     isWhole = isWhole && isSound && live.offsets.lowerBound == end
