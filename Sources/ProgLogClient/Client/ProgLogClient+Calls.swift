@@ -27,7 +27,9 @@ extension ProgLogClient {
     while true {
       let node: Node
       do {
-        node = try await self.cluster.node(for: route, since: attempts.start, until: attempts.end)
+        node = try await self.cluster.node(
+          for: route, since: attempts.start, until: attempts.end,
+          group: isRepeatable ? 0 : ConnectionPool.Target.unrepeatableGroup)
       } catch let error as ProgLogError {
         let isAboutLastAttempt = attempts.isUncertain && records != nil && !error.isOfUnexpectedCluster
         throw attempts.outcome(isAboutLastAttempt ? last?.error ?? error : error, appending: records)
@@ -53,7 +55,8 @@ extension ProgLogClient {
         if failure.leavesOutcomeUnknown { onLostAnswer() }
         last = failure
         guard let pause = attempts.pause(after: failure, canGoOn: canGoOn, at: .now) else {
-          throw attempts.outcome(self.lastError(failure), appending: records)
+          // A change without records can be repeated, and its callers go by the last attempt's error.
+          throw attempts.outcome(self.lastError(failure), appending: records == 0 ? nil : records)
         }
         try await Task.sleep(for: pause)
       }

@@ -210,7 +210,7 @@ struct BatchQueue<Value: Batchable>: Sendable {
       self.renumber(from: 0, as: self.identity.next)
       return (.goOn(afterPause: false), [])
     case .final where failure.reason == .producerFenced: return (.failed, self.fail(.fenced))
-    case .final where failure.error.isOfUnexpectedCluster && head.uncertainty == .real:
+    case .final where failure.error.isOfUnexpectedCluster && head.uncertainty > .none:
       return (.failed, self.fail(.timedOut))
     case .sequenceGap where sent > 0: return (.failed, self.fail(.sequenceLost))
     case .final where failure.reason == .sequenceTooOld,

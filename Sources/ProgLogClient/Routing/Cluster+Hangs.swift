@@ -40,8 +40,6 @@ extension Cluster {
       // A reader stays while its records come. A leader that has a successor is of no use, whatever still moves.
       if route == .reader { try await node.link.sleep(for: pause) } else { try await Task.sleep(for: pause) }
       pause = self.configuration.suspicionDelay
-      // The connection would be closed by now, but for a call that cannot leave it.
-      if node.link.isGivenUp, isWaiting() { return }
       guard isWaiting(), let answer = await self.answerAhead(of: node.address) else { continue }
       let hasSuccessor = ClusterServer.successor(of: node.address, among: answer.servers) != nil
       if route == .reader || hasSuccessor, isWaiting() { return }

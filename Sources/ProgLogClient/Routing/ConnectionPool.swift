@@ -46,6 +46,9 @@ final class ConnectionPool: Sendable {
 
     /// The group of a connection that carries only questions about the servers.
     static let questionGroup = -1
+    /// The group of calls that cannot be repeated. Their connection outlasts a pause, and would then deliver other calls
+    /// that have long been repeated elsewhere.
+    static let unrepeatableGroup = -2
   }
 
   private struct State {
