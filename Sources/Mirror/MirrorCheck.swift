@@ -60,10 +60,15 @@ extension MirrorLink {
       (pair.there?.leaders ?? []).indices.map { KafkaPartition(pair.name, Int32($0)) }
     }
     let sizes = (try? await source.sizes(of: partitions)) ?? [:]
-    let scan = try await scan(pairs.compactMap(\.there), bytes: readBytes, view)
+    let declared = zip(pairs, try await declarations(of: pairs, in: cluster))
+    var topicLimits: [String: Int] = [:]
+    for (pair, declaration) in declared {
+      topicLimits[pair.name] = (try? declaration.get())?.settings[TopicConfig.Name.largestBatch].flatMap { Int($0) }
+    }
+    let scan = try await scan(pairs.compactMap(\.there), bytes: readBytes, view, topicLimits: topicLimits)
     var check = MirrorCheck()
     (check.readBytes, check.unreadPartitions) = (scan.bytes, scan.unfinished)
-    for (pair, declaration) in zip(pairs, try await declarations(of: pairs, in: cluster)) {
+    for (pair, declaration) in declared {
       let count = pair.there?.leaders.count ?? 0
       let known = (0..<count).compactMap { sizes[KafkaPartition(pair.name, Int32($0))] }
       var topic = MirrorCheck.Topic(

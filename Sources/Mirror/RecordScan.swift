@@ -20,6 +20,8 @@ struct RecordScan {
 
   /// It is shown all batches.
   var inspector: (any RecordInspector)?
+  /// The `max.message.bytes` of the topics that have one, which lets their producers send larger records.
+  var topicLimits: [String: Int] = [:]
 
   init(_ view: MirrorView, bytesOfEach: Int) { (self.view, self.bytesOfEach) = (view, bytesOfEach) }
 
@@ -50,7 +52,7 @@ struct RecordScan {
   }
 
   private mutating func inspect(_ batch: TopicBatch, of partition: KafkaPartition) throws {
-    let limit = view.maximumRecordBytes ?? .max
+    let limit = max(view.maximumRecordBytes ?? .max, min(topicLimits[partition.topic] ?? 0, view.maximumBatchBytes))
     guard batch.codec != .none || batch.byteCount > limit else { return }
     guard let (offset, record) = try batch.records.first(where: { $0.record.byteCount > limit }),
       largeRecords[partition.topic] == nil
@@ -69,12 +71,15 @@ extension MirrorLink {
   private static let scanNoteInterval = Duration.seconds(5)
 
   /// Reads each partition from its start, and about `bytes` in all.
-  func scan(_ topics: [KafkaClusterView.Topic], bytes: Int, _ view: MirrorView) async throws -> RecordScan {
+  func scan(
+    _ topics: [KafkaClusterView.Topic], bytes: Int, _ view: MirrorView, topicLimits: [String: Int] = [:]
+  ) async throws -> RecordScan {
     let names = topics.flatMap { topic in topic.leaders.indices.map { KafkaPartition(topic.name, Int32($0)) } }
     let starts = names.isEmpty ? [:] : try await source.offsets(.start, of: names)
     let share = max(1, bytes / max(1, names.count))
     var (scan, positions) = (RecordScan(view, bytesOfEach: share), [Int32: [KafkaPosition]]())
     scan.inspector = options.inspector
+    scan.topicLimits = topicLimits
     for topic in topics {
       for (index, leader) in topic.leaders.enumerated() {
         let partition = KafkaPartition(topic.name, Int32(index))

@@ -44,7 +44,7 @@ package final class MirrorAdmin: Sendable {
         return completion(.failure(refusal ?? .unconfirmed(.noLeader)))
       }
       let (groups, entryBytes) = (withOffsets ? log.groups : nil, log.batchLimits.maximumRaisedBytes)
-      let recordBytes = log.batchLimits.raised(to: .max).maximumRecordBytes
+      let recordBytes = log.batchLimits.maximumExpandedRecordBytes
       let queues = log.clusterVersion.has(.queues) ? log.committed(QueueTable.self) : nil
       let report = known.value?[mirror].flatMap { standing in
         standing.report.map {

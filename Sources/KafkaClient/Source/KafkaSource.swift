@@ -42,7 +42,8 @@ package final class KafkaSource: KafkaReader {
         }
         let id = [topic.id.high, topic.id.low].flatMap { withUnsafeBytes(of: $0.bigEndian) { Array($0) } }
         let leaders = partitions.map { brokers[$0.leader]?.id }
-        topics.append(.init(name: name, id: id, isInternal: topic.isInternal, leaders: leaders))
+        // ProgLog marks its topic `log` as internal while it is unused, but a mirror may be copying it.
+        topics.append(.init(name: name, id: id, isInternal: topic.isInternal && name != "log", leaders: leaders))
       }
       return (KafkaClusterView(id: response.clusterID ?? "", topics: topics.sorted { $0.name < $1.name }), brokers)
     }

@@ -403,7 +403,7 @@ class Proofs(MirrorTest):
         self.old.create([NewTopic(name, 1) for name in ("big.packed", "big.read", "other")])
         self.old.create([NewTopic("big.wide", 1, config={"max.message.bytes": "14000000"})])
         self.write("big.packed", [b"first"])
-        self.write("big.packed", [b"x" * 13_000_000], compression="zstd")
+        self.write("big.packed", [b"x" * 5_000_000], compression="zstd")
         self.write("big.wide", [b"first"])
         self.write("big.wide", [os.urandom(13_000_000)])
         commit(self.old, "both", {("big.read", 0): 7, ("other", 0): 0})
