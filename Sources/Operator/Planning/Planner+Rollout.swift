@@ -5,10 +5,12 @@ extension Planner {
   func rolloutWish(_ assessment: Assessment) -> RolloutTurns.Wish {
     let observation = assessment.observation
     let change = assessment.valid.flatMap { templateChange($0.situation) }
-    let replicas = Int(observation.statefulSet?.spec["replicas"]?.integer ?? 0)
+    // Readers are outside the StatefulSet, and are restarted first.
+    let servers = max(
+      Int(observation.statefulSet?.spec["replicas"]?.integer ?? 0), assessment.valid?.situation.spec.servers ?? 0)
     return RolloutTurns.Wish(
       change: change, isUnderWay: change == nil && observation.isRollingInTurn,
-      isIdle: (0..<replicas).allSatisfy { observation.pod($0)?.isReady == true })
+      isIdle: (0..<servers).allSatisfy { observation.pod($0)?.isReady == true })
   }
 
   /// The template that is still to be applied; nil: it is, or no server runs that would be restarted for it.
