@@ -74,13 +74,3 @@ struct VersionCommand: ParsableCommand {
     print("logctl \(BuildVersion.description)")
   }
 }
-
-/// Where `logctl` begins.
-package func runLogctl() async {
-  CrashReport.install(program: "logctl")
-  if ProgramName.current == .plugin {
-    await PluginCommand.main()
-  } else {
-    await LogctlCommand.main()
-  }
-}

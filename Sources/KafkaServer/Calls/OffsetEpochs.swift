@@ -13,7 +13,7 @@ final class OffsetEpochs {
   /// As many as a cluster has partitions. Beyond that, some results are of deleted ones.
   private static let maximumResults = 65_536
 
-  /// What is left to one request. It reads one partition after another, and would time out with thousands after a restart.
+  /// The reads that are left to one request. It reads one partition after another, and would time out with thousands after a restart.
   final class Allowance {
     fileprivate var diskReads = 256
   }

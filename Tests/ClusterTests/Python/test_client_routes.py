@@ -348,7 +348,9 @@ class Followers(Case):
         self.logctl("produce", "--topic", self.topic, input=value)
         self.network.rates[self.advertised] = len(value) // LEAVES_WITHIN
         start = time.monotonic()
-        self.assertEqual(self.logctl("consume", "--topic", self.topic, "--from=1", "--follow", "--limit=1"), f"{value}\n")
+        self.assertEqual(
+            self.logctl("consume", "--topic", self.topic, "--from=1", "--follow", "--limit=1"), f"{value}\n"
+        )
         self.assertGreater(time.monotonic() - start, LEAVES_WITHIN - 2, "it began the record again at the leader")
 
     def test_a_consumer_leaves_a_follower_that_it_cannot_reach(self):

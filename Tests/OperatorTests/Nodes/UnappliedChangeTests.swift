@@ -3,7 +3,7 @@ import Testing
 
 @testable import Operator
 
-/// What the status says while the pods do not have the spec.
+/// The status while the pods do not have the spec.
 @Suite struct UnappliedChangeTests {
   @Test("a change that is blocked is not reported as applied, until it is")
   func blocked() async throws {
