@@ -71,7 +71,7 @@ struct LostSegmentTests {
         replica.state.files.reports = [:]
         return [informed, replica.refusalForFiles(of: .remove(replica.peer.id))]
       }
-      #expect(refusals.allSatisfy { $0 == .lacksFiles(NodeID(lab.cluster.nodes[1].name)) })
+      #expect(refusals == [.lacksFiles(NodeID(lab.cluster.nodes[1].name)), .changeInProgress])
     }
   }
 

@@ -183,7 +183,9 @@ extension Replica {
       let others = members.voters.filter { $0.id != id }
       // Any learner may have what this leader has lost, also one that does not answer.
       guard members[id]?.role == .voter || state.files.completeness != .whole, members[id] != nil else { return nil }
-      return others.contains(where: isProvenCopy) ? nil : others.first.map { .lacksFiles($0.id) }
+      guard !others.contains(where: isProvenCopy), let first = others.first else { return nil }
+      // A new leader has yet to ask the members what they have, and clients try again after this refusal.
+      return state.files.reports.isEmpty ? .changeInProgress : .lacksFiles(first.id)
     case .addLearner, .setAddress: return nil
     }
   }
