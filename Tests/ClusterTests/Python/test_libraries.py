@@ -259,8 +259,8 @@ class Run:
             return f"went back {len(wrong)} times, to offsets {sorted(set(wrong))}"
         expected = {offset: record.value for offset, record in self.expected[place].items()}
         for offset, value, _ in deliveries:
-            # After a change of leader librdkafka may begin a new epoch, and write a record twice, with Kafka too.
-            is_copy = self.has_faults and value in expected.values()
+            # After a change of Kafka's leader, librdkafka may begin a new epoch and write a record twice.
+            is_copy = self.is_kafka and self.has_faults and value in expected.values()
             is_excused = offset not in expected and (is_copy or is_by_product(driver, place[0], value))
             if value != expected.get(offset) and not is_excused:
                 return f"delivered {value} at offset {offset}, in place of {expected.get(offset)}"
