@@ -455,7 +455,7 @@ let allTargets: [Target] =
       dependencies: [
         "Basics", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
         "TraceExport", "ConfigFiles", "HTTPServing",
-        "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", x509,
+        "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", crypto, x509,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
       ], swiftSettings: smallSettings),
     .target(name: "CEmptyICUData"),

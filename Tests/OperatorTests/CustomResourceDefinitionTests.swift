@@ -81,7 +81,7 @@ import Yams
     "service.loadBalancerSourceRanges": ["2001:db8::/32"], "service.loadBalancerClass": "internal",
     "tls.mode": "Disabled", "tls.leafLifetime": "24h", "tls.trustGracePeriod": "1h30m", "tls.secretPrefix": "log",
     "tls.issuerRef.name": "other", "tls.issuerRef.kind": "ClusterIssuer", "tls.issuerRef.group": "example.com",
-    "replaceAfter": "15m", "readers": 2, "access.allocateLoadBalancerNodePorts": false,
+    "replaceAfter": "15m", "rolloutDeadline": "20m", "readers": 2, "access.allocateLoadBalancerNodePorts": false,
     "service.allocateLoadBalancerNodePorts": false,
     "readerPods.resources.requests": ["cpu": 1], "readerPods.resources.limits": ["memory": "1Gi"],
     "readerPods.nodeSelector": ["zone": "b"], "readerPods.affinity": ["nodeAffinity": [:]],
@@ -411,7 +411,7 @@ import Yams
   @Test("every rule says what is wrong")
   func rules() {
     let rules = everything(schema).flatMap { $0["x-kubernetes-validations"]?.array ?? [] }
-    #expect(rules.count == 21)
+    #expect(rules.count == 22)
     for rule in rules {
       #expect((rule["message"]?.string?.count ?? 0) > 10)
       // The operator decides which transitions are allowed: it can carry out more than a rule can express.

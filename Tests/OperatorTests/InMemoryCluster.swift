@@ -206,7 +206,9 @@ extension InMemoryCluster.State {
   func all(_ type: ResourceType, _ labelSelector: String?) -> [KubernetesObject] {
     let pair = labelSelector?.split(separator: "=").map(String.init)
     return objects.filter { $0.key.type == type }.map(\.value)
-      .filter { object in pair.map { object.labels[$0[0]] == $0[1] } ?? true }
+      .filter { object in
+        pair.map { $0.count == 1 ? object.labels[$0[0]] != nil : object.labels[$0[0]] == $0[1] } ?? true
+      }
       .sorted { $0.name < $1.name }
   }
 
@@ -269,7 +271,9 @@ extension InMemoryCluster.State {
     for (watched, selector, continuation) in watchers where watched == type {
       let pair = selector?.split(separator: "=").map(String.init)
       let matches = { (object: KubernetesObject?) in
-        object.map { object in pair.map { object.labels[$0[0]] == $0[1] } ?? true } ?? false
+        object.map { object in
+          pair.map { $0.count == 1 ? object.labels[$0[0]] != nil : object.labels[$0[0]] == $0[1] } ?? true
+        } ?? false
       }
       switch (matches(old), matches(new)) {
       case (false, true): continuation.yield(.added(new ?? KubernetesObject([:])))

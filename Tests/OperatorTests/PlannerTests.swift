@@ -83,7 +83,7 @@ import Testing
     try await subject.reconcile()
     #expect(transcript() == ["wait for Pod log-0 (PodNotReady)"])
     cluster.runControllers()
-    #expect(transcript() == [])
+    #expect(transcript() == ["change ConfigMap log-config (Outdated)"], "the former template is no longer needed")
   }
 
   @Test("a setting of the Services restarts no pod")

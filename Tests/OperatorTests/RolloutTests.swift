@@ -49,6 +49,23 @@ import Testing
     #expect(turnOfOther(at: 101 + RolloutTurns.longestIdle, isIdle: true) == .granted)
   }
 
+  @Test("a change that was taken back halts the others only if it failed on a node", arguments: [true, false])
+  func takenBack(wasScheduled: Bool) async throws {
+    try await make()
+    let subject = subject("logd:2")
+    for _ in 0..<5 { try await pass(subject, .init(podsBecomeReady: false)) }
+    let first = try #require(Self.logs.first { image(.pod, "\($0)-0") == "logd:2" })
+    let now = JSONValue.string(OperatorClock { [cluster] in cluster.time.withLock { $0 } }.text())
+    let unschedulable: JSONValue = ["type": "PodScheduled", "reason": "Unschedulable", "lastTransitionTime": now]
+    cluster.edit(.pod, "\(first)-0") { $0["status"] = ["conditions": wasScheduled ? [] : [unschedulable]] }
+    cluster.time.withLock { $0 += ProgLogSpec().rolloutDeadline }
+    for _ in 0..<4 { try await pass(subject, .init(podsBecomeReady: false)) }
+    for _ in 0..<20 { try await pass(subject) }
+    let images = Self.logs.map { image(.pod, "\($0)-0") }
+    #expect(images == Self.logs.map { wasScheduled || $0 == first ? "logd:1" : "logd:2" })
+    #expect(cluster.condition("Degraded", of: first).reason == "ChangeTakenBack")
+  }
+
   @Test("who takes long is named by those that wait, in words that stay the same")
   func late() {
     var turns = RolloutTurns(Set(Self.keys.prefix(2)))

@@ -113,6 +113,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("readers", restarts: true) { $0.readers = 2 },
     SpecChange("readerPods", restarts: false) { $0.readerPods = .init(nodeSelector: ["a": "b"]) },
     SpecChange("replaceAfter", restarts: false) { $0.replaceAfter = 60 },
+    SpecChange("rolloutDeadline", restarts: false) { $0.rolloutDeadline = 60 },
     SpecChange("proxyProtocolFrom", restarts: true) { $0.proxyProtocolFrom = ["10.0.1.0/24"] },
     SpecChange("hasSchemaRegistry", restarts: true) { $0.hasSchemaRegistry = true },
     SpecChange("versionDelay", restarts: false) { $0.versionDelay = 1 },

@@ -44,6 +44,23 @@ import Testing
     #expect(present == claims && cluster.condition("Degraded").status == "False")
   }
 
+  @Test func `A move to a new pool with its own class is tried there, and stops no server before`() async throws {
+    let lab = try await NodeLab()
+    for number in 0...2 { lab.editVolume(number, ["spec": ["nodeAffinity": .null]]) }
+    lab.editNode(3, ["metadata": ["labels": ["pool": "new"]]])
+    lab.cluster.addStorageClass("fast")
+    lab.cluster.edit(.progLog, "log") {
+      $0["spec"] = $0["spec"]?.patched(with: ["nodeSelector": ["pool": "new"], "storage": ["storageClassName": "fast"]])
+    }
+    try await lab.pass(times: 1)
+    let trial = try #require(lab.cluster.all(.persistentVolumeClaim).first { $0.isVolumeTrial })
+    #expect(trial.annotations["volume.kubernetes.io/selected-node"] == "node-3")
+    lab.cluster.edit(.persistentVolumeClaim, trial.name) { $0["status"] = ["phase": "Pending"] }
+    lab.cluster.runControllers()
+    try await lab.pass()
+    #expect(lab.deletions == [])
+  }
+
   @Test(arguments: [false, true])
   func `A class that provides no volume costs none, until it does`(isRepaired: Bool) async throws {
     cluster.addStorageClass("broken")

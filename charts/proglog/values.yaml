@@ -87,6 +87,9 @@ proxyProtocolFrom: []
 # A server whose node has been lost or drained for this long, such as 15m, gets a new volume on another node. Empty: a person decides.
 replaceAfter: ""
 
+# A change of the pods is taken back if a server is not ready this long after its restart. Empty: 10m.
+rolloutDeadline: ""
+
 leader:
   # Leadership is moved to a server in this zone, such as eu-west-1a. Empty: it stays where the election put it.
   preferredZone: ""

@@ -611,9 +611,20 @@ spec:
                 replaceAfter:
                   description: >-
                     When a quorum has worked for this long while a server's node was unready, deleted or drained, a new
-                    server copies the log, if it has a place apart from the other voters. The old volume is kept until it
+                    server copies the log, if it has a node apart from the other voters. The old volume is kept until it
                     votes. 10s to 8760h, such as 15m: longer than a node takes to reboot. Without it, the status names an
                     annotation that replaces a server.
+                  type: string
+                  minLength: 2
+                  maxLength: 24
+                  pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
+                  x-kubernetes-validations:
+                    - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('10s') && duration(self) <= duration('8760h')
+                      message: must be 10s to 8760h
+                rolloutDeadline:
+                  description: >-
+                    The time in which a server must become ready after its pod was changed; otherwise the change is taken
+                    back. A server that opens its log or catches up is waited for. 10s to 8760h; 10m without it.
                   type: string
                   minLength: 2
                   maxLength: 24
@@ -1573,6 +1584,47 @@ spec:
                   description: Since when servers have been running without a leader. Present only if the log has ProgLogUsers, which say so after 30 seconds.
                   type: string
                   format: date-time
+                rollout:
+                  description: Present from a change of the pods until all servers are ready with it.
+                  type: object
+                  properties:
+                    fallback:
+                      description: The SHA-256 digest of the former template and settings, which the log's ConfigMap holds.
+                      type: string
+                    awaited:
+                      description: The server that is down with the change.
+                      type: object
+                      properties:
+                        pod:
+                          description: The name of its pod.
+                          type: string
+                        template:
+                          description: The fingerprint of the template that is tried.
+                          type: string
+                        since:
+                          description: The time from which spec.rolloutDeadline counts.
+                          type: string
+                        lastProgress:
+                          description: When it was last seen to open its log, to catch up or to wait for the others.
+                          type: string
+                    failure:
+                      description: Present while the change is taken back.
+                      type: object
+                      properties:
+                        message:
+                          description: The pod, and what the scheduler, the kubelet or the server said.
+                          type: string
+                        attempt:
+                          description: The template and the deadline that failed. They are not tried again.
+                          type: string
+                        request:
+                          description: >-
+                            The generation and the restart annotation, if a person made the change. Nothing is tried
+                            again while both stay.
+                          type: string
+                        haltsOthers:
+                          description: Whether the change was the operator's own, and other logs therefore do not get it.
+                          type: boolean
                 leaderZone:
                   description: >-
                     The state of spec.leader.preferredZone.

@@ -87,6 +87,13 @@ enum Names {
 
   /// On the StatefulSet: the fingerprint of what was last applied, if that had its turn among the logs (`RolloutTurns`).
   static let rolloutAnnotation = "proglog.io/rollout"
+  /// On the ConfigMap, a `Fallback`; on the StatefulSet, its digest.
+  static let fallbackAnnotation = "proglog.io/fallback"
+  /// On the StatefulSet: how the readers' pods differ from its template.
+  static let readerPodsAnnotation = "proglog.io/reader-pods"
+
+  /// On a claim: the UID of the pod that is or was restarted to end a colocation.
+  static let movedAnnotation = "proglog.io/moved-pod"
 
   /// On a claim: its server is to get another one, of another class or a smaller one. The value is `class`, or
   /// the size from which the spec was lowered.

@@ -38,6 +38,9 @@ extension ProgLogSpec {
     preferredLeaderZone = try reader.object("leader").string(
       "preferredZone", allowed: "a zone's name, such as eu-west-1a", where: Syntax.isLabelValue)
     replaceAfter = try reader.seconds("replaceAfter", in: 10...365 * 86_400, allowed: "10s to 8760h, such as 15m")
+    rolloutDeadline =
+      try reader.seconds("rolloutDeadline", in: 10...365 * 86_400, allowed: "10s to 8760h, such as 15m")
+      ?? rolloutDeadline
     tls = try TLS(reader.object("tls"), log: resource.name)
     acl = try AccessControlList(reader.object("acl"))
     users = try User.list(reader)

@@ -33,6 +33,8 @@ struct ProgLogSpec: Sendable, Hashable {
   var preferredLeaderZone: String?
   /// How long a server's node may be lost or drained before the server gets a new volume, in seconds; nil: a person decides.
   var replaceAfter: Int64?
+  /// The seconds that a server has to become ready with a changed pod. An autoscaler adds a node within half the default.
+  var rolloutDeadline: Int64 = 600
   var tls = TLS()
   var acl = AccessControlList()
   var users: [User] = []

@@ -95,4 +95,5 @@ extension Names {
   /// The claim template has these, and passes them on to its claims.
   static let originalSizeAnnotation = "proglog.io/original-size"
   static let originalClassAnnotation = "proglog.io/original-class"
+  static let originalAttributesAnnotation = "proglog.io/original-attributes-class"
 }

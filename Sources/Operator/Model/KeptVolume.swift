@@ -6,6 +6,10 @@ struct Place: Hashable {
   var zone: String?
 }
 
+extension Place {
+  init(_ node: NodeState) { self.init(node: node.name, zone: node.zone) }
+}
+
 /// A PersistentVolume that outlives its claim until the server's successor votes.
 ///
 /// One patch sets its reclaim policy to `Retain` and records how to undo that, so the operator may stop at any point.
@@ -30,6 +34,15 @@ struct KeptVolume {
 
   var reference: ObjectReference { ObjectReference(type: .persistentVolume, name: volume.name) }
   var pod: String { self[.pod] ?? "" }
+  var claimName: String { "\(Names.dataVolume)-\(pod)" }
+  var logUID: String { volume.labels[Self.label] ?? "" }
+  /// The name of the ProgLog, or nil if somebody has given the volume to another claim.
+  var log: ObjectKey? {
+    guard let namespace = volume.spec[path: "claimRef", "namespace"]?.string, let dash = pod.lastIndex(of: "-"),
+      volume.spec[path: "claimRef", "name"]?.string == claimName
+    else { return nil }
+    return ObjectKey(namespace: namespace, name: String(pod[..<dash]))
+  }
   /// The cluster that the volume can join again. It has none after a recovery.
   var clusterID: String? { self[.clusterID] }
   /// The server's former place. It is recorded only if nobody asked for the replacement.
@@ -41,8 +54,10 @@ struct KeptVolume {
   static func patchToKeep(
     _ volume: KubernetesObject, of pod: String, logUID: String, clusterID: String?, home: Place?
   ) -> JSONValue {
+    // An earlier log that has left its claims to this one may have kept the volume already.
+    let policy = KeptVolume(volume: volume)[.policy] ?? volume.spec[policyField]?.string
     let notes: [Note: String?] = [
-      .pod: pod, .claimUID: volume.spec[path: "claimRef", "uid"]?.string, .policy: volume.spec[policyField]?.string,
+      .pod: pod, .claimUID: volume.spec[path: "claimRef", "uid"]?.string, .policy: policy,
       .clusterID: clusterID, .node: home?.node, .zone: home?.zone,
     ]
     return patch(volume, owner: .string(logUID), notes.compactMapValues(\.self), spec: [policyField: "Retain"])
@@ -52,6 +67,14 @@ struct KeptVolume {
     [
       "metadata": ["resourceVersion": .string(volume.resourceVersion)],
       "spec": ["claimRef": ["uid": .null, "resourceVersion": .null]],
+    ]
+  }
+
+  /// Undoes `patchToTakeBack`. Any UID that no claim has will do.
+  var patchToEndReservation: JSONValue {
+    [
+      "metadata": ["resourceVersion": .string(volume.resourceVersion)],
+      "spec": ["claimRef": ["uid": .string(self[.claimUID] ?? logUID)]],
     ]
   }
 

@@ -59,6 +59,16 @@ extension NodeState {
     volume.spec[path: "nodeAffinity", "required", "nodeSelectorTerms"]?.array?.contains(where: matches) ?? true
   }
 
+  /// Whether a PersistentVolume names this node alone. Each driver for local disks has its own label for that.
+  func isOnlyPlace(of volume: KubernetesObject) -> Bool {
+    let hosts: [JSONValue?] = [name, labels[Names.hostLabel] ?? name].map { [.string($0)] }
+    return volume.spec[path: "nodeAffinity", "required", "nodeSelectorTerms"]?.array?.allSatisfy { term in
+      ["matchExpressions", "matchFields"].flatMap { term[$0]?.array ?? [] }.contains {
+        $0["operator"] == "In" && hosts.contains($0["values"])
+      }
+    } ?? false
+  }
+
   private func isLargeEnough(for pod: ProgLogSpec.PodSettings) -> Bool {
     // Kubernetes takes the limit for a missing request.
     allocatable.isEmpty

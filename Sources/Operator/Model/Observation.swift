@@ -31,7 +31,7 @@ struct Observation: Sendable, Hashable {
   /// The nodes of the servers, by name. A node that the operator may not read is missing.
   var nodes: [String: NodeState] = [:]
   var volumeAccess = VolumeAccess.untried
-  /// The PersistentVolumes that are kept for this log; see `KeptVolume`.
+  /// The PersistentVolumes that are kept for this log, or for an earlier one of its name; see `KeptVolume`.
   var keptVolumes: [KubernetesObject] = []
   /// The PersistentVolumes without a claim. They are read only while a server may need one.
   var freeVolumes: [KubernetesObject] = []

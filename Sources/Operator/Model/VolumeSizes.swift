@@ -1,7 +1,7 @@
 /// The sizes that a log's volumes are to have, in bytes. The claims and their template are the only memory.
 struct VolumeSizes: Equatable {
-  /// The largest request among the servers' bound claims, or 0 while they shrink.
-  var largestRequest: UInt64 = 0
+  /// The largest size that the provider has given to a server, or 0 while the volumes shrink.
+  var largestVolume: UInt64 = 0
   /// The larger of that and `spec.storage.size`.
   var wanted: UInt64 = 0
   /// The request of a new claim. It is less than `wanted` only while a smaller volume is being taken back.

@@ -3,8 +3,9 @@ import KubernetesClient
 extension ObjectBuilder {
   /// The ConfigMap that logd reads: `logd.yaml` when it starts, the other files again whenever they change.
   func configMap() -> DesiredObject {
+    let inForce = takenBack?.settings ?? inputs.settingsInForce
     var files = [
-      Names.configurationFile: inputs.settingsInForce?.text ?? configurationText(),
+      Names.configurationFile: inForce?.text ?? configurationText(),
       Names.addressesFile: addressesText(),
       Names.limitsFile: limitsText + quotasText,
       Names.kafkaAddressesFile: kafkaAddressesText,
@@ -19,11 +20,11 @@ extension ObjectBuilder {
     if inputs.tlsMode == .managed || inputs.validity.isOfIssuer {
       files[CertificateValidity.file] = header + inputs.validity.text
     }
-    let version: String? =
-      if let inForce = inputs.settingsInForce { inForce.version } else { "\(inputs.settingsVersion.rawValue)" }
+    var annotations: [String: String] = [:]
+    annotations[Names.settingsVersionAnnotation] = inForce.map(\.version) ?? "\(inputs.settingsVersion.rawValue)"
+    annotations[Names.fallbackAnnotation] = fallback(toRecordFor: templateFingerprint)?.canonicalJSON
     return object(
-      .configMap, Names.configMap(name), .configuration,
-      annotations: version.map { [Names.settingsVersionAnnotation: $0] } ?? [:],
+      .configMap, Names.configMap(name), .configuration, annotations: annotations,
       body: ["data": .object(files.mapValues { .string($0) })])
   }
 

@@ -1,3 +1,5 @@
+import Basics
+import FoundationEssentials
 import KubernetesClient
 
 /// The pods of readers. A StatefulSet has one template, and a second one would give them other names, claims and
@@ -10,20 +12,34 @@ extension ObjectBuilder {
     return object(.service, Names.readerSet(name), .server, body: ["spec": ["clusterIP": "None"]])
   }
 
-  /// Derives the readers' template from the stored one, so that they follow its rollouts and what admission changed.
-  func readerTemplate(from statefulSet: KubernetesObject) -> JSONValue {
+  /// How the spec's readers differ from its voters. The StatefulSet records this, so that it is taken back with its template.
+  var readerChanges: JSONValue {
     var reader = self
     reader.spec.pods = spec.readerPods ?? spec.pods
-    let own = reader.spec.pods
-    var template = statefulSet.spec["template"] ?? [:]
-    var pod = template["spec"] ?? [:]
     let ofVoters = placement(ofReader: false)
     let ofReaders = placement(ofReader: true)
+    var changes: JSONValue = ["pod": [:]]
     for field in Set(ofVoters.keys).union(ofReaders.keys) where ofVoters[field] != ofReaders[field] {
-      pod[field] = ofReaders[field]
+      changes["pod"]?[field] = .some(ofReaders[field] ?? .null)
     }
-    if own.resources != spec.pods.resources {
-      pod["containers"] = .array((pod["containers"]?.array ?? []).map(reader.resized))
+    if reader.spec.pods.resources != spec.pods.resources {
+      let container = reader.container()
+      changes["server"] = ["env": .array((container["env"]?.array ?? []).filter(Self.isThreads))]
+      changes["server"]?["resources"] = container["resources"]
+    }
+    return changes
+  }
+
+  /// Derives the readers' template from the stored one, so that they follow its rollouts and what admission changed.
+  func readerTemplate(from statefulSet: KubernetesObject) -> JSONValue {
+    // Release 0.5.0 recorded none.
+    let recorded = statefulSet.annotations[Names.readerPodsAnnotation]
+    let changes = recorded.flatMap { try? CheckedJSON.decode(JSONValue.self, from: Data($0.utf8)) } ?? readerChanges
+    var template = statefulSet.spec["template"] ?? [:]
+    var pod = template["spec"] ?? [:]
+    for (field, value) in changes["pod"]?.object ?? [:] { pod[field] = value == .null ? .none : .some(value) }
+    if let server = changes["server"] {
+      pod["containers"] = .array((pod["containers"]?.array ?? []).map { Self.resized($0, as: server) })
     }
     template["spec"] = pod
     let revision = Fingerprint(template).text
@@ -31,14 +47,13 @@ extension ObjectBuilder {
     return template
   }
 
-  private func resized(_ stored: JSONValue) -> JSONValue {
+  private static func isThreads(_ variable: JSONValue) -> Bool { variable["name"]?.string == ioThreadsVariable }
+
+  private static func resized(_ stored: JSONValue, as wanted: JSONValue) -> JSONValue {
     guard stored["name"]?.string == Names.container else { return stored }
-    func isThreads(_ variable: JSONValue) -> Bool { variable["name"]?.string == Self.ioThreadsVariable }
-    let wanted = container()
     var result = stored
     result["resources"] = wanted["resources"]
-    result["env"] = .array(
-      (stored["env"]?.array ?? []).filter { !isThreads($0) } + (wanted["env"]?.array ?? []).filter(isThreads))
+    result["env"] = .array((stored["env"]?.array ?? []).filter { !isThreads($0) } + (wanted["env"]?.array ?? []))
     return result
   }
 

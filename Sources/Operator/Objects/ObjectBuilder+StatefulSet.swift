@@ -8,38 +8,56 @@ extension ObjectBuilder {
   ///   - existing: the StatefulSet that is there, whose claim templates must be kept as they are.
   ///   - replicas: how many pods there are to be now.
   func statefulSet(existing: KubernetesObject?, replicas: Int) -> DesiredObject {
-    let spec: [String: JSONValue] = [
+    var desired = statefulSetOfSpec()
+    // The plan steps it. Not in the fingerprint: that another number is wanted is seen by comparing, and no change of
+    // the spec.
+    desired.object.content["spec"]?["replicas"] = .integer(Int64(replicas))
+    // The templates as stored carry the server's defaults; fingerprinting them would tell a change where none is.
+    desired.object.content["spec"]?["volumeClaimTemplates"] =
+      existing?.spec["volumeClaimTemplates"] ?? [claimTemplate()]
+    let applied = desired.object.annotations[Names.appliedAnnotation]
+    if inputs.isInTurn || existing?.annotations[Names.rolloutAnnotation] == applied {
+      desired.annotate(Names.rolloutAnnotation, applied)
+    }
+    desired.annotate(Names.fallbackAnnotation, fallback(toRecordFor: applied)?.digest)
+    if let kept = takenBack?.stored ?? (inputs.isTemplateKept ? existing.map(StoredTemplate.init) : nil) {
+      desired.object.content["spec"]?["template"] = kept.template
+      // With these it is still seen that another template is wanted.
+      for name in StoredTemplate.annotationNames { desired.annotate(name, kept.annotations[name]) }
+    }
+    return desired
+  }
+
+  /// The fingerprint of the StatefulSet that the spec asks for.
+  var templateFingerprint: String? { statefulSetOfSpec().object.annotations[Names.appliedAnnotation] }
+
+  /// The fallback, if it is in force instead of the spec's template.
+  var takenBack: Fallback? { inputs.isTakenBack ? inputs.fallback : nil }
+
+  /// Returns the fallback for as long as another template is wanted.
+  func fallback(toRecordFor wanted: @autoclosure () -> String?) -> Fallback? {
+    inputs.fallback.flatMap { inputs.isTakenBack || $0.stored.applied != wanted() ? $0 : nil }
+  }
+
+  private func statefulSetOfSpec() -> DesiredObject {
+    var annotations = [Names.tlsModeAnnotation: inputs.tlsMode.rawValue]
+    if spec.readers > 0 || inputs.hasReaderPods {
+      annotations[Names.readerPodsAnnotation] = readerChanges.canonicalJSON
+    }
+    let spec: JSONValue = [
       "serviceName": .string(Names.headlessService(name)),
       "podManagementPolicy": "Parallel",
       "updateStrategy": ["type": "OnDelete"],
       "selector": ["matchLabels": .object(Names.selector(name))],
       "template": podTemplate(),
     ]
-    var whole = spec
-    // The plan steps it. Not in the fingerprint: that another number is wanted is seen by comparing, and no change of
-    // the spec.
-    whole["replicas"] = .integer(Int64(replicas))
-    // The templates as stored carry the server's defaults; fingerprinting them would tell a change where none is.
-    whole["volumeClaimTemplates"] = existing?.spec["volumeClaimTemplates"] ?? [claimTemplate()]
-    var desired = object(
-      .statefulSet, Names.statefulSet(name), .server, annotations: [Names.tlsModeAnnotation: inputs.tlsMode.rawValue],
-      body: ["spec": .object(whole)], fingerprinted: ["spec": .object(spec)])
-    let applied = desired.object.metadata["annotations"]?[Names.appliedAnnotation]
-    if inputs.isInTurn || existing?.metadata["annotations"]?[Names.rolloutAnnotation] == applied {
-      desired.object.content["metadata"]?["annotations"]?[Names.rolloutAnnotation] = applied
-    }
-    if inputs.isTemplateKept, let existing { desired.keepTemplate(of: existing) }
-    return desired
+    return object(.statefulSet, Names.statefulSet(name), .server, annotations: annotations, body: ["spec": spec])
   }
 }
 
 extension DesiredObject {
-  /// With the marks that belong to it: it is still seen that another one is wanted.
-  fileprivate mutating func keepTemplate(of existing: KubernetesObject) {
-    object.content["spec"]?["template"] = existing.spec["template"]
-    for annotation in [Names.appliedAnnotation, Names.tlsModeAnnotation, Names.rolloutAnnotation] {
-      object.content["metadata"]?["annotations"]?[annotation] = existing.metadata["annotations"]?[annotation]
-    }
+  fileprivate mutating func annotate(_ name: String, _ value: String?) {
+    object.content["metadata"]?["annotations"]?[name] = value.map { .string($0) }
   }
 }
 
@@ -54,12 +72,14 @@ extension ObjectBuilder {
       ],
     ]
     claim["storageClassName"] = spec.storage.storageClassName.map { .string($0) }
+    claim["volumeAttributesClassName"] = inputs.attributesClass.map { .string($0) }
     var labels = Names.selector(name)
     labels[Names.managedByLabel] = .string(Names.fieldManager)
     var metadata: JSONValue = ["name": .string(Names.dataVolume), "labels": .object(labels)]
     var annotations: JSONValue = [:]
     annotations[Names.originalSizeAnnotation] = claim[path: "resources", "requests", "storage"]
     annotations[Names.originalClassAnnotation] = claim["storageClassName"]
+    annotations[Names.originalAttributesAnnotation] = claim["volumeAttributesClassName"]
     if isEnlarged { annotations[Names.specSizeAnnotation] = .string(spec.storage.size) }
     metadata["annotations"] = annotations
     return ["metadata": metadata, "spec": claim]
@@ -73,8 +93,12 @@ extension ObjectBuilder {
   /// The fields that we apply to a claim: its size, and whether it is deleted with the ProgLog. An owner reference lets
   /// Kubernetes' garbage collector delete it, even while no operator runs; applying without one removes ours and leaves
   /// those of others. The size is always included, because an apply removes the fields that it no longer names.
-  /// - Parameter mark: The value of `Names.replacedAnnotation`.
-  func claim(of claim: KubernetesObject, mark: String? = nil, growingTo bytes: UInt64? = nil) -> DesiredObject {
+  /// - Parameters:
+  ///   - mark: The value of `Names.replacedAnnotation`.
+  ///   - move: The new value of `Names.movedAnnotation`, which is empty to remove it.
+  func claim(
+    of claim: KubernetesObject, mark: String? = nil, requesting bytes: UInt64? = nil, move: String? = nil
+  ) -> DesiredObject {
     let type = ResourceType.persistentVolumeClaim
     var metadata: JSONValue = [
       "name": .string(claim.name), "namespace": .string(claim.namespace),
@@ -84,6 +108,7 @@ extension ObjectBuilder {
     var annotations = spec.common.annotations.mapValues { JSONValue.string($0) }
     annotations[Names.commonMetadataAnnotation] = commonFingerprint.map { .string($0) }
     if let mark { annotations[Names.replacedAnnotation] = .string(mark) }
+    if let pod = move ?? claim.movedPod, !pod.isEmpty { annotations[Names.movedAnnotation] = .string(pod) }
     if !annotations.isEmpty { metadata["annotations"] = .object(annotations) }
     if !spec.common.labels.isEmpty { metadata["labels"] = .object(spec.common.labels.mapValues { .string($0) }) }
     if spec.storage.whenDeleted == .delete {

@@ -79,6 +79,8 @@ extension ObjectBuilder {
     /// The pods that vote or are to, if there are others.
     var budgetedPods: [String]?
     var volumeSizes = VolumeSizes()
+    /// The VolumeAttributesClass of new claims.
+    var attributesClass: String?
     /// Whether the spec has readers that wait for the log's first start.
     var areReadersDeferred = false
     /// Whether pods exist outside the StatefulSet.
@@ -104,13 +106,11 @@ extension ObjectBuilder {
     var isTemplateKept = false
     /// The settings for a server that is recreated while the template is kept: an older image may not know the newest
     /// settings.
-    var settingsInForce: Settings?
-  }
-
-  /// The servers' configuration file, and the version of the settings in it.
-  struct Settings: Equatable {
-    var text: String
-    var version: String?
+    var settingsInForce: ConfigurationFile?
+    /// What the servers go back to if a change of their pods fails.
+    var fallback: Fallback?
+    /// Whether they are to go back now.
+    var isTakenBack = false
   }
 }
 

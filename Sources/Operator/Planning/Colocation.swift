@@ -5,6 +5,8 @@ struct Colocation: Hashable {
   enum Domain: String, CaseIterable {
     case node
     case zone
+
+    func name(of place: Place) -> String? { self == .node ? place.node : place.zone }
   }
 
   var domain: Domain
@@ -33,27 +35,16 @@ extension Situation {
       return Colocation(domain: domain, name: name, ordinals: largest.value, used: Set(groups.keys.compactMap(\.self)))
     }
   }
-}
 
-extension Planner {
   /// With fewer nodes or zones, one of them must hold a quorum.
   private static let domainsToSpread = 3
 
-  /// Reports a colocation that the cluster's nodes would let the log avoid. Moving a server copies the log, so a person decides.
-  func colocation(_ situation: Situation) -> [Step] {
-    let nodes = situation.observation.otherNodes.filter { $0.accepts(situation.spec.pods) }
-    for found in situation.colocations {
-      let domains = found.used.union(nodes.compactMap { found.domain == .node ? $0.name : $0.zone })
-      guard domains.count >= Self.domainsToSpread, let last = found.ordinals.last else { continue }
-      let kind = found.domain.rawValue
-      let pods = found.ordinals.map(situation.podName).joined(separator: ", ")
-      return [
-        refuse(
-          .quorumColocated, progLog(situation),
-          because: "\(kind) \(found.name) holds a quorum (\(pods)), so the log stops if it fails, although there are "
-            + "other \(kind)s. To move a server: \(situation.replaceCommand(last))")
-      ]
+  /// The first colocation that the cluster's nodes would let the log avoid.
+  var avoidableColocation: Colocation? {
+    colocations.first { found in
+      let pod = nextPod(0)
+      let nodes = observation.otherNodes.filter { $0.accepts(pod) }
+      return found.used.union(nodes.map(Place.init).compactMap(found.domain.name)).count >= Self.domainsToSpread
     }
-    return []
   }
 }

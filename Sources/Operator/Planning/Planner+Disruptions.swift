@@ -14,9 +14,9 @@ extension Planner {
     var blocker: String?
     var result: [Step] = []
     for step in leadership(situation) + memberReplacements(situation) + repairs + membership + replacement {
-      let needsClaim = [.memberReplaced, .claimDeleted].contains(step.reason) && situation.isClaimTemplateTooSmall
+      let needsClaim = [.memberReplaced, .claimDeleted].contains(step.reason) && situation.isClaimTemplateBehind
       let step = heldBack(
-        step, by: needsClaim ? "the claim template must have the size of the other claims first" : nil)
+        step, by: needsClaim ? "the claim template must match the other claims first" : nil)
       result.append(heldBack(step, by: blocker))
       // A restart waits for another restart; members may change while a new server's pod starts.
       if case .restart = step.action, let other = goingOrComing.leaving {
@@ -24,9 +24,12 @@ extension Planner {
       }
       if blocksOthers(step) { blocker = blocker ?? "one at a time: \(step.title) first" }
     }
-    blocker = blocker ?? goingOrComing.any.map { "one at a time: Pod \($0) must be ready first" }
     for step in rolls {
-      result.append(heldBack(step, by: blocker))
+      // A pod does not wait for itself: its template may be why it is not ready.
+      let away = goingOrComing.all.first { name in
+        name != step.object.name || situation.observation[.pod, name].map(situation.lacksKubelet) == true
+      }
+      result.append(heldBack(step, by: blocker ?? away.map { "one at a time: Pod \($0) must be ready first" }))
       if blocksOthers(step) { blocker = blocker ?? "one at a time: \(step.title) first" }
     }
     return result
@@ -49,14 +52,14 @@ extension Planner {
     }
   }
 
-  /// The first pod that is on its way out, and the first that is not ready for whatever reason.
+  /// The first pod that is on its way out, and all that are not ready for whatever reason.
   ///
   /// A pod of an older template whose server serves is neither, though something that runs beside it fails: a better template is what repairs
   /// that.
-  private func goingOrComing(_ situation: Situation) -> (leaving: String?, any: String?) {
+  private func goingOrComing(_ situation: Situation) -> (leaving: String?, all: [String]) {
     let pods = situation.ordinals.map { ($0, situation.pod($0)) }
     let leaving = pods.compactMap(\.1).first { $0.isBeingDeleted && !situation.lacksKubelet($0) }?.name
-    let any = pods.first { ordinal, pod in
+    let all = pods.filter { ordinal, pod in
       // A new reader may be repelled by the very voters that the roll gives a narrower anti-affinity.
       let isNewReader = !situation.voting.contains(ordinal) && situation.hasLeftCluster(ordinal)
       if isNewReader, pod?.unschedulableSince != nil { return false }
@@ -64,6 +67,6 @@ extension Planner {
       return pod.isBeingDeleted || staleness(pod, situation) == nil || !Self.isServerReady(pod)
         || situation.lacksKubelet(pod)
     }.map { situation.podName($0.0) }
-    return (leaving, any)
+    return (leaving, all)
   }
 }

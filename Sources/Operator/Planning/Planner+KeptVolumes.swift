@@ -38,11 +38,7 @@ extension Planner {
   }
 
   private func step(for kept: KeptVolume, _ ordinal: Int, _ situation: Situation) -> Step? {
-    func letGo(_ cause: String) -> Step {
-      Step(
-        action: .patchVolume(kept.patchToLetGo), object: kept.reference, reason: .volumeReleased,
-        because: "\(cause), so it follows its own reclaim policy again")
-    }
+    let letGo = kept.release(because:)
     guard situation.wanted.contains(ordinal) else {
       return situation.soundVoters.count >= situation.spec.replicas ? letGo(situation.spec.sizeClause) : nil
     }
@@ -73,14 +69,15 @@ extension Planner {
 }
 
 extension Situation {
-  var keptVolumes: [KeptVolume] { observation.keptVolumes.map { KeptVolume(volume: $0) } }
-
   func isVolumeKept(_ ordinal: Int) -> Bool { keptVolumes.contains { $0.reference == volumeReference(ordinal) } }
 
   /// Whether the scheduler has put a successor that nobody asked for closer to other voters than its predecessor was.
+  /// A shared zone is better than a missing voter, so it counts only if the server can return to its volume.
   func isMisplaced(_ ordinal: Int) -> Bool {
-    formerVolumes(ordinal).compactMap(\.home).contains {
-      pod(ordinal)?.nodeName != nil && isCrowded(ordinal, at: place(ordinal), comparedTo: $0)
+    formerVolumes(ordinal).contains { kept in
+      guard let home = kept.home, pod(ordinal)?.nodeName != nil else { return false }
+      let domains = canReturn(ordinal, to: kept) ? Colocation.Domain.allCases : [.node]
+      return isCrowded(ordinal, at: place(ordinal), comparedTo: home, in: domains)
     }
   }
 
@@ -94,16 +91,17 @@ extension Situation {
   }
 
   fileprivate func volumeToTakeBack(_ ordinal: Int) -> KeptVolume? {
-    formerVolumes(ordinal).first { kept in
-      kept.clusterID != nil && kept.clusterID == recordedClusterID
-        && suits(kept.volume, ordinal, bytes: spec.storage.sizeBytes)
-        && !isVolumeKept(ordinal) && failure(ofSuccessor: ordinal, to: kept) != nil
-        && openNodes(for: ordinal, comparedTo: kept.home).contains { $0.reaches(kept.volume) }
-    }
+    formerVolumes(ordinal).first { canReturn(ordinal, to: $0) && failure(ofSuccessor: ordinal, to: $0) != nil }
+  }
+
+  private func canReturn(_ ordinal: Int, to kept: KeptVolume) -> Bool {
+    kept.clusterID != nil && kept.clusterID == recordedClusterID
+      && suits(kept.volume, ordinal, bytes: spec.storage.sizeBytes) && !isVolumeKept(ordinal)
+      && openNodes(for: ordinal, comparedTo: kept.home).contains { $0.reaches(kept.volume) }
   }
 
   /// Whether a server has its role and the log, and is to stay.
-  fileprivate func isEstablished(_ ordinal: Int) -> Bool {
+  func isEstablished(_ ordinal: Int) -> Bool {
     guard let member = cluster.member(podName(ordinal)), cluster.changeInFlight == nil else { return false }
     return member.role == wantedRole(ordinal) && hasSoundCopy(member) && whyReplaced(ordinal) == nil
       && !abandonedClusterIDs.contains(cluster.leader?.clusterID ?? "")

@@ -50,7 +50,7 @@ extension Planner {
       reason: isDrained ? .nodeDrained : .nodeLost, because: "\(outage.clause); \(remedy)", isFailure: !isPlanned)
   }
 
-  private func unready(_ ordinal: Int, _ situation: Situation) -> Step? {
+  func unready(_ ordinal: Int, _ situation: Situation) -> Step? {
     let reference = situation.reference(pod: ordinal)
     let cluster = situation.cluster
     func failure(_ action: Step.Action, _ reason: Step.Reason, _ because: String) -> Step {

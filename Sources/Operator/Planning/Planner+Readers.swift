@@ -48,8 +48,8 @@ extension Planner {
       step.heldBackBy = "Pod \(situation.podName(ordinal)), which has another owner, must be gone first"
     } else if claim != nil, builder.awaitsCertificate(ordinal, situation.observation) {
       step.heldBackBy = "Pod \(situation.podName(ordinal)) must have a certificate that everybody trusts first"
-    } else if claim == nil, situation.isClaimTemplateTooSmall {
-      step.heldBackBy = "the StatefulSet's claim template must have the size of the other volumes first"
+    } else if claim == nil, situation.isClaimTemplateBehind {
+      step.heldBackBy = "the StatefulSet's claim template must match the other volumes first"
     } else if let claim, claim.isBeingDeleted || predecessor(of: claim, builder.identity) != nil {
       step.heldBackBy = "PersistentVolumeClaim \(claim.name), which is being deleted, must be gone first"
     }

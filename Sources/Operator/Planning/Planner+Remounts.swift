@@ -34,8 +34,7 @@ extension Planner {
       step.heldBackBy = step.heldBackBy ?? cluster.changeInFlight ?? turn
     }
     step.reason = .resizePending
-    if situation.mayBeSkewedByReaders(ordinal) { step.heldBackBy = "its spread constraint may keep it from returning" }
-    step.heldBackBy = situation.obstacle(toReturning: ordinal) ?? step.heldBackBy
+    step.heldBackBy = situation.obstacle(toRestarting: ordinal) ?? step.heldBackBy
     return step
   }
 }

@@ -60,6 +60,7 @@ extension Planner {
     // The step for the outage says why the server stays.
     guard situation.obstacle(toReplacingUnasked: ordinal) == nil else { return nil }
     var obstacle = situation.obstacle(toReplacing: ordinal) ?? quotaObstacle(claim, ordinal, situation)
+    obstacle = obstacle ?? sizeObstacle(ordinal, situation)
     if !claim.isBeingDeleted, obstacle == nil {
       if let step = keepVolume(ordinal, isAsked: situation.isReplacementAsked(ordinal), situation) { return step }
       if situation.isAbandoned(ordinal), !claim.isReplacementRequested {

@@ -79,7 +79,7 @@ extension Planner {
     return situation.observation[.persistentVolumeClaim, Names.claim(situation.name, ordinal)] == nil
   }
 
-  /// Pods of an older template that answer: learners, followers, then the leader once another leads.
+  /// Pods of an older template that answer: unready ones, learners, followers, then the leader once another leads.
   func rolls(_ situation: Situation) -> [Step] {
     let cluster = situation.cluster
     let stale = situation.ordinals.compactMap { ordinal -> (rank: Int, pod: KubernetesObject, why: String)? in
@@ -87,9 +87,13 @@ extension Planner {
         pod.isReady || cluster.reports[pod.name] != nil || situation.deletedClaim(ordinal) != nil,
         !situation.isFreeForNewClaim(ordinal)
       else { return nil }
+      // The new template comes with the new volume, and may not suit the present one.
+      if let claim = situation.claim(ordinal), !claim.isBeingDeleted, whyReplaced(claim, ordinal, situation) != nil {
+        return nil
+      }
       return (rank(pod.name, ordinal, cluster), pod, why)
     }
-    return stale.sorted { $0.rank < $1.rank }.map {
+    return stale.sorted { ($0.pod.isReady ? 1 : 0, $0.rank) < ($1.pod.isReady ? 1 : 0, $1.rank) }.map {
       blockedRestart($0.pod, situation) ?? roll($0.pod, $0.why, situation)
     }
   }
@@ -102,22 +106,17 @@ extension Planner {
 
   private func blockedRestart(_ pod: KubernetesObject, _ situation: Situation) -> Step? {
     guard let ordinal = situation.ordinal(of: pod.name), !situation.lacksKubelet(pod) else { return nil }
-    if situation.mayBeSkewedByReaders(ordinal) {
-      return refuse(
-        .restartBlocked, situation.reference(pod: ordinal),
-        because: "it keeps its older template, because it was placed while readers counted in its strict spread "
-          + "constraint, and may not fit there now, even if they are removed. Let the operator read nodes, or check "
-          + "that the voters are spread evenly and delete the pod while all others are ready")
-    }
-    guard let obstacle = situation.obstacle(toReturning: ordinal) else { return nil }
+    guard let obstacle = situation.obstacle(toRestarting: ordinal) else { return nil }
     return refuse(
       .restartBlocked, situation.reference(pod: ordinal),
-      because: "it keeps its older template, because \(obstacle). If an autoscaler will add one, delete the pod while "
-        + "all others are ready")
+      because: "it keeps its older template, because \(obstacle). To try it anyway, for example with an autoscaler, "
+        + "delete the pod while all others are ready")
   }
 
   /// Why a pod must be made anew, in a clause; nil when it need not, or when that cannot be told yet.
   func staleness(_ pod: KubernetesObject, _ situation: Situation) -> String? {
+    // A server that took a change well is not stopped again because another did not.
+    if situation.builder.inputs.isTakenBack, pod.isReady { return nil }
     if pod.isInReaderSet {
       let template = situation.ordinal(of: pod.name).flatMap(situation.readerTemplate)
       guard let wanted = template?[path: "metadata", "labels", Names.revisionLabel]?.string else { return nil }

@@ -4,6 +4,9 @@ import KubernetesClient
 extension Planner {
   func rolloutWish(_ assessment: Assessment) -> RolloutTurns.Wish {
     let observation = assessment.observation
+    if let failure = assessment.valid?.situation.failedChange {
+      return RolloutTurns.Wish(isUnderWay: failure.haltsOthers == true)
+    }
     let change = assessment.valid.flatMap { templateChange($0.situation) }
     // Readers are outside the StatefulSet, and are restarted first.
     let servers = max(

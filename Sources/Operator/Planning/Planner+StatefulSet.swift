@@ -15,6 +15,10 @@ extension Planner {
     if situation.builder.inputs.isInTurn, [.specChanged, .outdated].contains(step.reason) {
       (step.reason, step.because) = (.operatorChanged, Self.operatorChanged)
     }
+    if let message = situation.failedChange?.message, [.specChanged, .outdated].contains(step.reason) {
+      step.reason = .changeTakenBack
+      step.because = message
+    }
     if let pod = strangersPod(below: count, situation) {
       // The StatefulSet controller would fail to make its own of that name, and try again ever more rarely.
       step.heldBackBy = "Pod \(pod), which belongs to an earlier StatefulSet, must be gone first"
@@ -43,7 +47,7 @@ extension Planner {
       let haveMembersPods = (current..<max(current, situation.memberCeiling)).allSatisfy {
         situation.pod($0)?.isInReaderSet == true
       }
-      if situation.isClaimTemplateTooSmall, haveMembersPods { return (current, .specChanged, "") }
+      if situation.isClaimTemplateBehind, haveMembersPods { return (current, .specChanged, "") }
       // A step that was held back instead would hold up repairs and changes of the template too.
       if (current..<least).contains(where: { situation.builder.awaitsCertificate($0, situation.observation) }) {
         return (current, .specChanged, "")

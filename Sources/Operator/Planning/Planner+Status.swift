@@ -34,7 +34,7 @@ extension Planner {
     if let held = held(assessment) { conditions.append(held) }
     if let overlap = assessment.valid?.situation.grantsOverlap { conditions.append(overlap) }
     let underWay = steps.first(where: \.isUnderWay)
-    let unapplied = steps.first { $0.isRefused && Step.Reason.unapplied.contains($0.reason) }
+    let unapplied = findings.first { $0.isRefused && Step.Reason.unapplied.contains($0.reason) }
     let readyGeneration = ready.isTrue && (underWay ?? unapplied) != nil ? generationServed(before: resource) : nil
     // Helm 4 and Flux (kstatus) do not read the generation of a condition. They wait while there is one named Reconciling, and give up at
     // one named Stalled.
@@ -113,6 +113,7 @@ extension Planner {
     describeHold(situation, in: &status)
     describeClusterVersion(situation, in: &status)
     describeRecovery(situation, in: &status)
+    describeRollout(situation, in: &status)
     situation.describeTeams(in: &status)
   }
 
@@ -229,12 +230,13 @@ extension Step.Reason {
     .volumeTrial, .storageUnavailable, .archiveFailing, .addressInvalid, .routeUnsupported, .routeNotAccepted,
     .externalCertificateInvalid, .externalCertificatePending, .zoneUnavailable, .configurationPending,
     .localBytesTooLarge, .quorumColocated, .replacementRefused, .issuerUnavailable, .certificatePending,
-    .registryUnavailable, .restartBlocked,
+    .registryUnavailable, .restartBlocked, .changeTakenBack,
   ]
 
   /// Those of them that keep a part of the spec from being applied, until a person acts.
   static let unapplied: Set<Step.Reason> = [
-    .restartBlocked, .storageImmutable, .storageUnavailable, .serviceImmutable, .addressInvalid, .routeUnsupported,
+    .restartBlocked, .changeTakenBack, .storageImmutable, .storageUnavailable, .serviceImmutable, .addressInvalid,
+    .routeUnsupported, .tlsModeImmutable,
   ]
 }
 

@@ -31,7 +31,8 @@ extension Planner {
       let isOwned =
         claim.metadata["ownerReferences"]?.array?.contains { $0["uid"]?.string == builder.identity.uid } ?? false
       let policy = builder.spec.storage.whenDeleted
-      guard isOwned != (policy == .delete) else { return nil }
+      // This comes last, because older versions of Kubernetes refuse it for good.
+      guard isOwned != (policy == .delete) else { return withdrawal(of: claim, situation) }
       return Step(
         action: .change(desired), object: reference, reason: .retentionChanged,
         because: "spec.storage.retention.whenDeleted is \(policy.rawValue)")
@@ -71,7 +72,11 @@ extension Planner {
     let isGrown = situation.ordinals.allSatisfy { ordinal in
       // One that is going is made anew as it should be.
       guard let claim = situation.claim(ordinal), !claim.isBeingDeleted, isBound(claim) else { return true }
-      guard whyReplaced(claim, ordinal, situation) != nil else { return claim.requestedBytes >= storage.sizeBytes }
+      guard whyReplaced(claim, ordinal, situation) != nil else {
+        // The template is the only record that a request is the operator's own.
+        let isToBeLowered = withdrawal(of: claim, situation).map { situation.observation.refusals[$0.action] == nil }
+        return claim.requestedBytes >= storage.sizeBytes && isToBeLowered != true
+      }
       return claim.replacementMark == mark(for: claim, isReplaced: true, situation)
     }
     if !isGrown { step.heldBackBy = "the claims must ask for \(storage.size) or be marked for replacement first" }
@@ -89,6 +94,9 @@ extension Planner {
       return "\(says) of class \(template.spec["storageClassName"]?.string ?? "default")"
     }
     if !template.stands(forBytes: sizes.newClaim), !canStaySmall(template, situation) { return says }
+    if template.askedAttributesClass != situation.builder.inputs.attributesClass, isNewClaimNear(situation) {
+      return "its claim template has another VolumeAttributesClass than the volumes"
+    }
     // The template is the record of a shrink that has to wait.
     guard sizes.shrink == nil, situation.recordedSpecBytes != situation.spec.storage.sizeBytes else { return nil }
     return "its claim template is from before spec.storage.size became \(situation.spec.storage.size)"
@@ -98,10 +106,14 @@ extension Planner {
   /// back, the template follows claims that others have enlarged only when a new claim is near.
   private func canStaySmall(_ template: KubernetesObject, _ situation: Situation) -> Bool {
     let storage = situation.spec.storage
-    guard storage.growTo == nil, template.stands(forBytes: storage.sizeBytes), situation.keptVolumes.isEmpty,
+    return storage.growTo == nil && template.stands(forBytes: storage.sizeBytes) && !isNewClaimNear(situation)
+  }
+
+  private func isNewClaimNear(_ situation: Situation) -> Bool {
+    guard situation.keptVolumes.isEmpty,
       situation.spec.isHibernated || situation.currentReplicas ?? 0 >= situation.leastReplicas
-    else { return false }
-    return situation.ordinals.allSatisfy { ordinal in
+    else { return true }
+    return !situation.ordinals.allSatisfy { ordinal in
       situation.claim(ordinal).map { isBound($0) && !$0.isBeingDeleted } == true && !situation.mayLoseClaim(ordinal)
     }
   }
@@ -119,8 +131,9 @@ extension Planner {
     guard bytes > claim.requestedBytes, isBound(claim), !forbidsGrowth(claim, situation) else { return nil }
     let size = situation.builder.sizeText(bytes)
     let asked = claim.requestedSize ?? ""
+    let desired = situation.builder.claim(of: claim, mark: claim.replacementMark, requesting: bytes)
     var step = Step(
-      action: .change(situation.builder.claim(of: claim, mark: claim.replacementMark, growingTo: bytes)),
+      action: .change(desired),
       object: ObjectReference(type: .persistentVolumeClaim, name: claim.name), reason: .storageGrown,
       because:
         "\(bytes == storage.sizeBytes ? "spec.storage.size" : "the volumes' size") is \(size) but it asks for \(asked)")
@@ -258,6 +271,7 @@ extension Planner {
   /// Whether it differs from a new claim.
   func isMisfit(_ claim: KubernetesObject, _ builder: ObjectBuilder) -> Bool {
     isOtherClass(claim, builder) || !claim.stands(forBytes: builder.inputs.volumeSizes.newClaim)
+      || claim.askedAttributesClass != builder.inputs.attributesClass
   }
 
   func whyReplaced(_ claim: KubernetesObject, _ ordinal: Int, _ situation: Situation) -> String? {

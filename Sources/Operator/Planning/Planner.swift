@@ -51,8 +51,8 @@ struct Planner: Sendable {
   /// Volumes, the StatefulSet, members and restarts: all that can cost a log its records.
   /// - Parameter desired: the StatefulSet as it should be, if the caller has built it already.
   func servers(_ situation: Situation, desired: DesiredObject? = nil) -> [Step] {
-    var steps = volumeTrial(situation) + claimsWithoutClass(situation) + claims(situation)
-    steps += statefulSet(situation, desired: desired)
+    var steps = earlierVolumes(situation) + volumeTrial(situation) + claimsWithoutClass(situation) + claims(situation)
+    steps += statefulSet(situation, desired: desired).map { heldBackByEarlierVolumes($0, situation) }
     let unsettled = steps.filter { $0.object.type == .statefulSet }
     let isTemplateSettled = unsettled.isEmpty
     // A template that is refused is not waited for: what is down gets the one before.
@@ -70,7 +70,8 @@ struct Planner: Sendable {
     steps += kept.filter { $0.reason == .volumeReleased }
     steps += disruptions(situation, isTemplateSettled: isTemplateSettled, canRepair: canRepair)
     steps += kept.filter { $0.reason != .volumeReleased }
-    return steps + claimsAtRisk(situation) + surplusClaims(situation) + unready(situation) + colocation(situation)
+    steps += takenBack(situation) + claimsAtRisk(situation) + surplusClaims(situation) + unready(situation)
+    return steps + colocation(situation, beside: steps)
   }
 
   /// For one who wants to work on the log undisturbed: the plan goes on being told, and nothing of it done.
@@ -128,6 +129,7 @@ struct Planner: Sendable {
     }
     builder.inputs.hasCluster = draft.recordedClusterID != nil || !cluster.clusterIDs.isEmpty
     builder.inputs.volumeSizes = volumeSizes(Situation(builder: builder, observation: observation, cluster: cluster))
+    builder.inputs.attributesClass = attributesClass(draft)
     builder.inputs.restartToken = observation.resource.annotations[Names.restartAnnotation]
     builder.inputs.teams = TeamUsers(observation, grants: builder.spec.grants)
     builder.inputs.hasMirrors = !observation.all(.progLogMirror).isEmpty
@@ -141,14 +143,17 @@ struct Planner: Sendable {
     }
     builder.inputs.disruptionsAllowed = Self.disruptionsAllowed(
       builder.spec, cluster, hasClaimsAtRisk: !draft.claimsAtRisk.isEmpty)
+    let way = fallback(Situation(builder: builder, observation: observation, cluster: cluster))
+    builder.inputs.fallback = way.fallback
+    builder.inputs.isTakenBack = way.isTakenBack
     return Situation(builder: builder, observation: observation, cluster: cluster, accessFault: access.fault)
   }
 
-  private static func settingsInForce(_ name: String, _ observation: Observation) -> ObjectBuilder.Settings? {
+  static func settingsInForce(_ name: String, _ observation: Observation) -> ConfigurationFile? {
     guard let configMap = observation[.configMap, Names.configMap(name)],
       let text = configMap.content[path: "data", Names.configurationFile]?.string
     else { return nil }
-    return ObjectBuilder.Settings(text: text, version: configMap.annotations[Names.settingsVersionAnnotation])
+    return ConfigurationFile(text: text, version: configMap.annotations[Names.settingsVersionAnnotation])
   }
 
   /// The rules of the ConfigMap that the spec names. As long as they are not there or cannot be used, those in force stay.

@@ -15,7 +15,8 @@ extension Situation {
     }
     memory.mayKeepVolumes =
       observation.volumeAccess == .untried
-      ? observation.memory.mayKeepVolumes : !keptVolumes.isEmpty || wanted.contains(where: mayLoseClaim)
+      ? observation.memory.mayKeepVolumes
+      : !observation.keptVolumes.isEmpty || wanted.contains(where: mayLoseClaim)
     return memory
   }
 

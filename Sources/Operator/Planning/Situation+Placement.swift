@@ -32,54 +32,54 @@ extension Situation {
 
   /// Whether a voter would share its node or zone with more voters than at `home`. If it would not, the log tolerates
   /// at least as many failures as before.
-  func isCrowded(_ ordinal: Int, at new: Place, comparedTo home: Place) -> Bool {
+  func isCrowded(
+    _ ordinal: Int, at new: Place, comparedTo home: Place, in domains: [Colocation.Domain] = Colocation.Domain.allCases
+  ) -> Bool {
     guard voting.contains(ordinal), spec.pods.topologySpreadConstraints != [] else { return false }
     let others = voting.filter { $0 != ordinal }.map(place)
-    return [\Place.node, \Place.zone].contains { domain in
-      let taken = others.compactMap { $0[keyPath: domain] }
-      return taken.count { $0 == new[keyPath: domain] } > taken.count { $0 == home[keyPath: domain] }
+    return domains.contains { domain in
+      let taken = others.compactMap(domain.name)
+      return taken.count { $0 == domain.name(of: new) } > taken.count { $0 == domain.name(of: home) }
     }
   }
 
-  /// Admission may add tolerations to each pod, which only the present pod shows.
-  private func nextPod(_ ordinal: Int) -> ProgLogSpec.PodSettings {
+  var knownNodes: [NodeState] {
+    observation.otherNodes.filter { observation.nodes[$0.name] == nil } + observation.nodes.values
+  }
+
+  /// The placement of a server's next pod. It is not the spec's while a change is taken back.
+  func nextPod(_ ordinal: Int) -> ProgLogSpec.PodSettings {
     var settings = spec.pods(of: ordinal)
-    let present = pod(ordinal)?.spec["tolerations"]?.array ?? []
-    settings.tolerations = .array((settings.tolerations?.array ?? []) + present)
+    if let former = builder.takenBack?.stored.template {
+      settings = .init(placing: (readerTemplate(ordinal) ?? former)["spec"] ?? [:])
+    } else if settings.topologySpreadConstraints != .none {
+      settings.topologySpreadConstraints =
+        builder.placement(ofReader: !voting.contains(ordinal))["topologySpreadConstraints"]
+    }
+    // Admission may add tolerations to each pod, which only the present pod shows. Those of its template do not last.
+    let former = builder.inputs.fallback?.stored.template[path: "spec", "tolerations"]?.array ?? []
+    let added = (pod(ordinal)?.spec["tolerations"]?.array ?? []).filter { !former.contains($0) }
+    settings.tolerations = .array((settings.tolerations?.array ?? []) + added)
     return settings
   }
 
-  private func takes(_ node: NodeState, _ ordinal: Int) -> Bool {
-    node.accepts(nextPod(ordinal)) && !exceedsSkew(ordinal, on: node)
+  func takes(_ node: NodeState, _ ordinal: Int, as pod: ProgLogSpec.PodSettings) -> Bool {
+    node.accepts(pod) && !exceedsSkew(ordinal, on: node, as: pod)
   }
 
   /// The nodes that accept a server's pod, without those where it would be more crowded than at `home`.
   func openNodes(for ordinal: Int, comparedTo home: Place?) -> [NodeState] {
-    let nodes = observation.otherNodes.filter { observation.nodes[$0.name] == nil } + observation.nodes.values
-    return nodes.filter { node in
-      let place = Place(node: node.name, zone: node.zone)
-      return takes(node, ordinal) && home.map { isCrowded(ordinal, at: place, comparedTo: $0) } != true
+    let next = nextPod(ordinal)
+    return knownNodes.filter { node in
+      takes(node, ordinal, as: next) && home.map { isCrowded(ordinal, at: Place(node), comparedTo: $0) } != true
     }
   }
 
   /// The node of a pod, if it would not take the next one.
   func closedNode(_ ordinal: Int) -> NodeState? {
-    pod(ordinal)?.nodeName.flatMap { observation.nodes[$0] }.flatMap { takes($0, ordinal) ? nil : $0 }
-  }
-
-  /// Why a pod might not run again if it were stopped, with the remedy.
-  func obstacle(toReturning ordinal: Int, withVolume: Bool = true) -> String? {
-    guard let node = closedNode(ordinal) else { return nil }
-    let others = openNodes(for: ordinal, comparedTo: place(ordinal))
-    if others.contains(where: { !withVolume || volume(ordinal).map($0.reaches) == true }) { return nil }
-    let state =
-      node.isCordoned
-      ? "is cordoned"
-      : node.health == .ready
-        ? "does not suit its resources, nodeSelector, affinity, tolerations or topologySpreadConstraints"
-        : "is not ready"
-    return "its node \(node.name) \(state), and no other is known to take it\(withVolume ? " with its volume" : "") "
-      + "apart from the other voters: change that, add a node, or replace the server"
+    pod(ordinal)?.nodeName.flatMap { observation.nodes[$0] }.flatMap {
+      takes($0, ordinal, as: nextPod(ordinal)) ? nil : $0
+    }
   }
 
   /// Why a replacement that nobody asked for could leave the log worse off, with the remedy.
@@ -87,10 +87,13 @@ extension Situation {
     guard observation.volumeAccess != .denied, !observation.nodes.isEmpty else {
       return "the operator needs the rights to read nodes and to keep PersistentVolumes (rbac.volumes in its chart)"
     }
-    let nodes = openNodes(for: ordinal, comparedTo: place(ordinal)).filter { $0.name != nodeName(ordinal) }
+    // A successor in a zone that is in use still lets the log survive the loss of any node, which the others alone may not.
+    let nodes = openNodes(for: ordinal, comparedTo: nil).filter {
+      $0.name != nodeName(ordinal) && !isCrowded(ordinal, at: Place($0), comparedTo: place(ordinal), in: [.node])
+    }
     guard !nodes.isEmpty else {
-      return "no node would take a new server without putting more voters on one node or in one zone: bring the node "
-        + "back, add one, or correct the spec's resources and placement"
+      return "no node would take a new server without putting more voters on one node: bring the node back, "
+        + "add one, or correct the spec's resources and placement"
     }
     if let volume = volume(ordinal), nodes.contains(where: { $0.reaches(volume) }) {
       // Forcing the pod away could leave two processes on one volume.

@@ -36,15 +36,25 @@ extension Situation {
       if !claim.hasFailedResize, needsRemount(ordinal) {
         because += "its file system grows only when it is mounted again: status.plan says what the restart waits for"
       } else {
-        because +=
-          claim.hasFailedResize ? "its resize has failed" : "has not grown in \(Self.resizeTimeout / 60) minutes"
-        because += ": see 'kubectl describe pvc \(claim.name)'"
-        if spec.replicas > 1 { because += ", or get a new volume with 'kubectl proglog replace \(podName(ordinal))'" }
+        because += adviceOnResize(claim, ordinal)
       }
       let reference = ObjectReference(type: .persistentVolumeClaim, name: claim.name)
       return Step(action: .refuse, object: reference, reason: .volumeNotGrowing, because: because)
     }
     return nil
+  }
+
+  private func adviceOnResize(_ claim: KubernetesObject, _ ordinal: Int) -> String {
+    let see = "see 'kubectl describe pvc \(claim.name)'"
+    let replace = spec.replicas > 1 ? ", or get a new volume with 'kubectl proglog replace \(podName(ordinal))'" : ""
+    if claim.requestedBytes > max(spec.storage.sizeBytes, volumeSizes.automatic), claim.hasFailedResize {
+      return "spec.storage does not ask for that: lower the request, which needs Kubernetes 1.32\(replace)"
+    }
+    guard claim.hasFailedResize else { return "has not grown in \(Self.resizeTimeout / 60) minutes: \(see)\(replace)" }
+    let field = claim.requestedBytes > spec.storage.sizeBytes ? "spec.storage.growTo" : "spec.storage.size"
+    return claim.isSizeInfeasible
+      ? "the storage provider refuses that: \(see), and lower \(field)"
+      : "its resize has failed, and Kubernetes tries again: \(see), and lower \(field) if the size is the cause"
   }
 
   private func shortfall(_ ordinal: Int) -> String? {

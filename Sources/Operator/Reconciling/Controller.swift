@@ -13,6 +13,7 @@ final class Controller: Service {
   /// Every ProgLog is planned anew this often, against whatever was missed. A converged one causes no request by it.
   static let resyncInterval = Duration.seconds(600)
 
+  private let namespaces: [String]
   private let informers: [Informer]
   private let queue: WorkQueue<ObjectKey>
   private let reconciler: Reconciler
@@ -61,6 +62,7 @@ final class Controller: Service {
       }
     }
     let stores = Dictionary(grouping: informers, by: \.type).mapValues { $0.map(\.store) }
+    self.namespaces = namespaces
     self.informers = informers
     self.queue = queue
     self.metrics = metrics
@@ -111,10 +113,29 @@ final class Controller: Service {
     }
     guard mayBegin else { return }
     logger.debug("reconciling")
-    await queue.work(Self.workers) { key in
-      await withSpan("reconcile", ["k8s.namespace.name": "\(key.namespace)", "proglog.name": "\(key.name)"]) { span in
-        span.attributes["proglog.result"] = await self.reconcile(key).rawValue
+    await withTaskGroup { group in
+      group.addTask { await self.queueLogsWithVolumes() }
+      await queue.work(Self.workers) { key in
+        await withSpan("reconcile", ["k8s.namespace.name": "\(key.namespace)", "proglog.name": "\(key.name)"]) { span in
+          span.attributes["proglog.result"] = await self.reconcile(key).rawValue
+        }
       }
+      group.cancelAll()
+    }
+  }
+
+  /// No watch reports a log that was deleted before this operator began.
+  private func queueLogsWithVolumes() async {
+    while !Task.isCancelled {
+      do throws(KubernetesError) {
+        for key in try await reconciler.findLogsWithVolumes(in: namespaces) { queue.add(key) }
+        return
+      } catch {
+        guard !Task.isCancelled else { return }
+        logger.warning("cannot list the kept volumes, and will try again", metadata: ["error": "\(error)"])
+      }
+      // Ends early on cancellation.
+      try? await Task.sleep(for: Reconciler.restInterval)
     }
   }
 

@@ -14,7 +14,7 @@ extension Observer {
     }
     let located = Situation(builder: outline.builder, observation: observation, cluster: outline.cluster)
     for colocation in located.colocations {
-      let selector = colocation.selectorOfAlternatives(outline.spec.pods)
+      let selector = colocation.selectorOfAlternatives(outline.nextPod(0))
       observation.otherNodes += try await nodeCache.nodes(.sample(labelSelector: selector), at: time, from: api)
     }
   }

@@ -18,6 +18,7 @@ struct Reconciler: Sendable {
   var neighbours = Neighbours()
   var rollouts = Rollouts()
   let states = LogStates()
+  let logsWithVolumes = LogsWithVolumes()
   /// Nil: ProgLogMirrors are not served.
   var mirrorClient: (any MirrorClient)?
   /// Nil: ProgLogQueues are not served.
@@ -33,7 +34,7 @@ struct Reconciler: Sendable {
       guard let seen = view.object(.progLog, key) else {
         forget(key)
         try await reportAbsence(of: key, logger: logger)
-        return PassResult()
+        return PassResult(delay: try await settleVolumes(ofDeleted: key, logger: logger))
       }
       if let known = states[key], known.uid != seen.uid { forget(key) }
       guard let resource = try await take(seen, logger: logger) else {
@@ -57,6 +58,7 @@ struct Reconciler: Sendable {
   /// Drops the state of a log that this operator no longer serves, and takes the log out of the stores that all logs share.
   func forget(_ key: ObjectKey) {
     if let uid = states[key]?.uid { observer.adminCertificates.forget(uid: uid) }
+    if states[key]?.replacements.mayKeepVolumes == true { logsWithVolumes[key] = true }
     states[key] = nil
     metrics.forget(key)
     rollouts.forget(key, in: view)
@@ -317,6 +319,8 @@ extension Reconciler {
   static let changeInterval = Duration.seconds(1)
   /// Certificates reach the pods when their kubelets next look, within about a minute.
   static let trustInterval = Duration.seconds(5)
+  /// The deadline of a server with a changed pod is kept to within this time.
+  static let deadlineInterval = Duration.seconds(5)
   /// Elections and addresses of a log at rest are for the status only.
   static let restInterval = Duration.seconds(60)
   /// The pause after a step. It is short because the step's effect shows at once.
@@ -329,7 +333,7 @@ extension Reconciler {
     let delays = [
       untilStepsAdvance(planned.steps, assessment, hasActed: hasActed), untilOutsideIsPolled(planned.steps),
       untilLeaderMoves(status, at: time), untilVersionRises(assessment), untilArchiveIsDue(assessment),
-      untilServersAreChecked(assessment), refusals.pause(at: time),
+      untilServersAreChecked(assessment), untilChangeIsJudged(status, assessment), refusals.pause(at: time),
     ]
     return delays.compactMap(\.self).min()
   }
@@ -352,6 +356,13 @@ extension Reconciler {
     // No server has answered yet. A change of a pod starts the next pass.
     guard !assessment.observation.answers.isEmpty else { return nil }
     return min(Self.restInterval, untilCertificatesChange(assessment))
+  }
+
+  /// No watch tells when a server misses its deadline.
+  private func untilChangeIsJudged(_ status: LogStatus, _ assessment: Assessment) -> Duration? {
+    guard let situation = assessment.valid?.situation else { return nil }
+    if status.rollout?.failure != nil { return situation.failedChange == nil ? Self.nextStepInterval : nil }
+    return status.rollout?.awaited == nil ? nil : Self.deadlineInterval
   }
 
   private func untilVersionRises(_ assessment: Assessment) -> Duration? {

@@ -24,6 +24,7 @@ struct LogSchema: ResourceSchema {
   let routeKinds = StatusField<[RouteKind]>("routeKinds")
   let members = StatusField<[StatusObject<Member>]>("members")
   let plan = StatusField<[StatusObject<PlanEntry>]>("plan")
+  let rollout = StatusField<StatusObject<Rollout>>("rollout")
   let certificates = StatusField<StatusObject<Certificates>>("certificates")
   let recovery = StatusField<StatusObject<Recovery>>("recovery")
   let lastRecovery = StatusField<StatusObject<LastRecovery>>("lastRecovery")
@@ -79,6 +80,26 @@ extension LogSchema {
     let step = StatusField<String>("step")
     let reason = StatusField<String>("reason")
     let heldBackBy = StatusField<String>("heldBackBy")
+  }
+
+  struct Rollout: StatusSchema {
+    let fallback = StatusField<String>("fallback")
+    let awaited = StatusField<StatusObject<AwaitedPod>>("awaited")
+    let failure = StatusField<StatusObject<RolloutFailure>>("failure")
+  }
+
+  struct AwaitedPod: StatusSchema {
+    let pod = StatusField<String>("pod")
+    let template = StatusField<String>("template")
+    let since = StatusField<StatusTime>("since")
+    let lastProgress = StatusField<StatusTime>("lastProgress")
+  }
+
+  struct RolloutFailure: StatusSchema {
+    let message = StatusField<String>("message")
+    let attempt = StatusField<String>("attempt")
+    let request = StatusField<String>("request")
+    let haltsOthers = StatusField<Bool>("haltsOthers")
   }
 
   struct Certificates: StatusSchema {

@@ -7,7 +7,7 @@ import Testing
 /// The old copy goes last, and no server is given up or stopped unless the next one has a place.
 @Suite struct KeptVolumeTests {
   enum Lack: CaseIterable {
-    case spareNode, spareZone, largeNode, disk, rights, need
+    case spareNode, largeNode, disk, rights, need
   }
 
   @Test("a server stays a member with its volume if a successor would be no gain", arguments: Lack.allCases)
@@ -16,10 +16,6 @@ import Testing
     var words = "no node would take a new server"
     switch lack {
     case .spareNode: lab.cluster.remove(.node, "node-3", in: "")
-    case .spareZone:
-      for (number, zone) in ["a", "b", "c", "a"].enumerated() {
-        lab.editNode(number, ["metadata": ["labels": [Names.zoneLabel: .string(zone)]]])
-      }
     case .largeNode: lab.editNode(3, ["status": ["allocatable": ["memory": "4Gi"]]])
     case .disk:
       lab.cluster.remove(.persistentVolume, "pv-3", in: "")
@@ -35,6 +31,22 @@ import Testing
     try await lab.watch(for: 100)
     #expect(lab.changes == [] && lab.deletions == [] && lab.policy(2) == "Delete")
     #expect(lab.degraded.hasPrefix("NodeLost") && lab.degraded.contains(words))
+  }
+
+  @Test("a successor in a zone that is in use is better than a missing voter")
+  func usedZone() async throws {
+    let lab = try await NodeLab(NodeLab.healing)
+    for (number, zone) in ["a", "b", "c", "a"].enumerated() {
+      lab.editNode(number, ["metadata": ["labels": [Names.zoneLabel: .string(zone)]]])
+    }
+    lab.kill(2)
+    try await lab.watch(for: 100)
+    lab.cluster.runControllers()
+    lab.editVolume(2, ["status": ["phase": "Released"]])
+    lab.bind(2, to: 3)
+    lab.place(2, on: 3)
+    #expect(try await lab.subject.settle())
+    #expect(lab.changes == ["remove log-2", "add log-2", "promote log-2"] && lab.policy(2) == "Delete")
   }
 
   @Test("a request on the only static disk waits for another disk, or for consent", arguments: [true, false])
@@ -168,7 +180,8 @@ import Testing
     #expect(lab.degraded.hasPrefix("SuccessorFailed") && lab.changes == ["remove log-2"] && lab.deletions == [])
     lab.setNode(2, isReady: true)
     try await lab.pass(after: 20)
-    #expect(lab.volume(2)?.spec["claimRef"] == ["name": "data-log-2"] && lab.policy(2) == "Retain")
+    #expect(
+      lab.volume(2)?.spec["claimRef"] == ["namespace": "default", "name": "data-log-2"] && lab.policy(2) == "Retain")
     #expect(lab.deletions.first == "delete PersistentVolumeClaim data-log-2")
     lab.editVolume(2, ["metadata": ["annotations": [Names.replaceAnnotation: "true"]]])
     try await lab.pass(times: 1)
@@ -203,9 +216,6 @@ import Testing
     }
     #expect(lab.changes == ["remove log-1"] && (0...2).map(lab.policy) == ["Delete", "Retain", "Delete"])
     #expect(try await lab.subject.settle())
-    // The lab binds no claims by itself, and kept volumes are looked for only in a log that has volumes.
-    lab.bind(0, to: 3)
-    try await lab.pass(times: 2)
     #expect(lab.status["plan"] == [] && (0...2).allSatisfy { lab.policy($0) == "Delete" })
   }
 

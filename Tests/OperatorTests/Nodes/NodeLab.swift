@@ -77,7 +77,9 @@ struct NodeLab {
   func bind(_ ordinal: Int, to number: Int) {
     let name = "data-log-\(ordinal)"
     cluster.edit(.persistentVolumeClaim, name) { $0["spec"]?["volumeName"] = .string("pv-\(number)") }
-    let claim: JSONValue = ["name": .string(name), "uid": .string(cluster[.persistentVolumeClaim, name]?.uid ?? "")]
+    let claim: JSONValue = [
+      "namespace": "default", "name": .string(name), "uid": .string(cluster[.persistentVolumeClaim, name]?.uid ?? ""),
+    ]
     editVolume(number, ["spec": ["claimRef": claim], "status": ["phase": "Bound"]])
   }
 

@@ -85,19 +85,6 @@ import Testing
     #expect(["log-1", "log-2"].map { lab.cluster[.pod, $0]?.uid } == pods)
   }
 
-  @Test("without the right to read nodes, a voter that was spread among readers is not restarted")
-  func unknownSkew() async throws {
-    let spec: JSONValue = ["replicas": 3, "readers": 1, "topologySpreadConstraints": Self.strict]
-    var lab = try await NodeLab(spec)
-    let forbidden = KubernetesError.status(APIStatus(code: 403, reason: "Forbidden", message: "no"))
-    lab.subject = OperatorUnderTest(
-      lab.cluster, api: FaultyAPI(lab.cluster) { $0.contains("Node") ? .failBefore(forbidden) : .pass })
-    lab.editPod(2, ["metadata": ["creationTimestamp": lab.now], "spec": ["topologySpreadConstraints": Self.strict]])
-    lab.cluster.apply(spec: spec.merging(["podLabels": ["a": "b"]]))
-    try await lab.subject.settle()
-    #expect(lab.degraded.hasPrefix("RestartBlocked: Pod log-2") && !lab.deletions.contains("delete Pod log-2"))
-  }
-
   @Test("the voters' roll does not wait for a first reader that their anti-affinity repels")
   func repelledReader() async throws {
     let lab = try await NodeLab()

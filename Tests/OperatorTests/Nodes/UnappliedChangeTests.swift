@@ -25,6 +25,17 @@ import Testing
   }
 
   @Test(
+    "neither is a TLS mode or a growth that cannot be had",
+    arguments: [["tls": ["mode": "Managed"]], ["storage": ["growTo": "5Gi"]]] as [JSONValue])
+  func refused(change: JSONValue) async throws {
+    let lab = try await NodeLab(["storage": ["storageClassName": "fixed"]])
+    lab.cluster.edit(.storageClass, "fixed", in: "") { $0["allowVolumeExpansion"] = false }
+    lab.cluster.edit(.progLog, "log") { $0["spec"] = $0["spec"]?.patched(with: change) }
+    try await lab.subject.settle()
+    #expect(lab.cluster.condition("Stalled").status == "True")
+  }
+
+  @Test(
     "a pod that cannot start makes the log degraded at once, with the cause",
     arguments: [
       (["name": "logd", "state": ["waiting": ["reason": "ErrImagePull"]]], "'kind load docker-image logd:new'"),

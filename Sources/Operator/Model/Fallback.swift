@@ -1,0 +1,72 @@
+import Basics
+import Crypto
+import FoundationEssentials
+import KubernetesClient
+
+/// A StatefulSet's pod template, with the annotations that belong to it.
+struct StoredTemplate: Sendable, Hashable, Codable {
+  static let annotationNames = [
+    Names.appliedAnnotation, Names.tlsModeAnnotation, Names.rolloutAnnotation, Names.readerPodsAnnotation,
+  ]
+
+  var template: JSONValue
+  var annotations: [String: String]
+
+  init(of statefulSet: KubernetesObject) {
+    template = statefulSet.spec["template"] ?? [:]
+    annotations = statefulSet.annotations.filter { Self.annotationNames.contains($0.key) }
+  }
+
+  /// The fingerprint of the StatefulSet that was applied with it.
+  var applied: String? { annotations[Names.appliedAnnotation] }
+}
+
+/// The servers' configuration file, and the version of the settings in it.
+struct ConfigurationFile: Sendable, Hashable, Codable {
+  var text: String
+  var version: String?
+}
+
+/// What the servers ran with before a change of their pods, and go back to if one does not return.
+///
+/// It is an annotation of the log's ConfigMap until the change is applied. The ConfigMap is written before the
+/// StatefulSet, and outlasts one that is recreated for larger volumes.
+struct Fallback: Sendable, Hashable, Codable {
+  var stored: StoredTemplate
+  var settings: ConfigurationFile?
+  /// The UIDs of the servers' claims, whose volumes are where the former pods can run.
+  var claims: [String]
+  /// The newest cluster version that the servers could open; nil: unknown.
+  var newestClusterVersion: Int64?
+
+  /// Unlike a `Fingerprint`, this cannot be forged.
+  var digest: String { Data(SHA256.hash(data: Data(canonicalJSON.utf8))).base64EncodedString() }
+}
+
+extension Fallback {
+  /// Returns nil unless the StatefulSet or the status vouches for the record: permission to edit a ConfigMap must not be
+  /// enough to run a pod.
+  init?(in observation: Observation) {
+    guard let configMap = observation[.configMap, Names.configMap(observation.resource.name)],
+      let text = configMap.annotations[Names.fallbackAnnotation],
+      let recorded = try? CheckedJSON.decode(Fallback.self, from: Data(text.utf8))
+    else { return nil }
+    let statefulSet = observation.statefulSet
+    let digests = [statefulSet?.annotations[Names.fallbackAnnotation], observation.status.rollout?.fallback]
+    guard digests.contains(recorded.digest) || statefulSet.map(StoredTemplate.init) == recorded.stored else {
+      return nil
+    }
+    self = recorded
+  }
+}
+
+extension Encodable {
+  /// JSON that is the same for equal values.
+  var canonicalJSON: String {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    do { return String(decoding: try encoder.encode(self), as: UTF8.self) } catch {
+      preconditionFailure("\(Self.self) cannot be encoded: \(error)")
+    }
+  }
+}
