@@ -114,6 +114,7 @@ struct Trace {
     if world.violations.isEmpty { converge(&world, &history, &subjects) }
     if fillsVolumes, world.violations.isEmpty { finishGrowth(&world, &history, &subjects) }
     if hasNodes, world.violations.isEmpty { disturbLayout(&world, &history, &subjects) }
+    if hasNodes, world.violations.isEmpty { tryChange(&world, &history, &subjects) }
     if hasNodes, world.violations.isEmpty { spreadStrictly(&world, &history, &subjects) }
     if isCutOff, !world.isBeyondHelp { cutOff(&world, &history, &subjects) }
     return world
@@ -270,6 +271,7 @@ extension TraceWorld {
     case .storageImmutable: spec.replicas == 1 || raft == nil
     // Nothing had been begun when the spec became smaller.
     case .staleClaims: bootstraps == 0
+    case .changeTakenBack, .restartBlocked: isTryingChange
     case .successorFailed: hasOtherClass(volume: step.object.name)
     default: false
     }

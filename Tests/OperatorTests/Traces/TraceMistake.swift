@@ -74,6 +74,12 @@ enum TraceMistake: String, CaseIterable, Sendable {
   case countsDowntime
   /// A pod is restarted although its node is cordoned.
   case ignoresCordons
+  /// A server that does not return keeps its new template.
+  case keepsFailedChange
+  /// The status ignores that a restart is blocked.
+  case hidesBlockedChange
+  /// A log whose restart is blocked keeps its turn.
+  case keepsTurnWhenBlocked
 
   func mislead(_ observation: inout Observation) {
     switch self {
@@ -207,7 +213,8 @@ enum TraceMistake: String, CaseIterable, Sendable {
       .leavesForeignKeys, .servesWhatIsAnothers, .trustsRestoredOwners, .deletesTopicsByCache, .trustsStorageClass,
       .deletesUndeletedTopic, .ignoresMirrors, .recordsUnprovedService, .trustsSilence, .deletesQueuesByCache,
       .trustsRestoredQueues, .retriesQueueDeletion, .ignoresKeptQueues, .deletesQueuesUnannounced, .ignoresColocation,
-      .ignoresNodes, .ignoresPlacement, .keepsNoVolume, .countsDowntime, .ignoresCordons:
+      .ignoresNodes, .ignoresPlacement, .keepsNoVolume, .countsDowntime, .ignoresCordons, .keepsFailedChange,
+      .hidesBlockedChange, .keepsTurnWhenBlocked:
       return steps
     }
   }

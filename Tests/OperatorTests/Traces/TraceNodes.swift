@@ -113,7 +113,9 @@ extension TraceWorld {
 
   private mutating func schedule(_ pod: KubernetesObject) {
     let claim = claim(ofPod: pod.name).flatMap { $0.isPending || $0.isBeingDeleted ? nil : $0 }
-    let open = (claim.map(openNodes) ?? []).filter { allows(pod.spec["spread"], pod.name, on: nodes[$0]) }
+    let open = (claim.map(openNodes) ?? []).filter {
+      hasRoom(for: pod) && allows(pod.spec["spread"], pod.name, on: nodes[$0])
+    }
     let taken = nodes(countedBy: pod.spec["spread"], beside: pod.name)
     // Spreading is a preference, which other work on the nodes may defeat.
     let free = chance(85) ? open.first { !taken.contains(nodes[$0].name) } : nil
@@ -176,21 +178,20 @@ extension TraceWorld {
     if openNodes(for: claim).isEmpty { violate("\(pod.name) is stopped, and cannot return") }
   }
 
-  /// Once the nodes are back, a log with a new claim tolerates as many failures of nodes and zones as before.
+  /// Once the nodes are back, a log with a new claim tolerates as many failures of nodes as before. It may
+  /// share a zone, because that is better than a missing voter.
   mutating func checkTolerance(since before: TraceWorld) {
     let renewed = pods.filter { claim(ofPod: $0.name)?.uid != before.claim(ofPod: $0.name)?.uid }.map(\.name)
     // Where Kubernetes moves a pod with its claim is not the operator's doing.
     let homes = before.votersPods.compactMap {
       (renewed.contains($0.name) ? self[.pod, $0.name] : $0).flatMap(node(of:))
     }
-    for domain: (TraceNode) -> String? in [{ $0.name }, { $0.zone }] {
-      func tolerance(_ homes: [TraceNode]) -> Int {
-        let sizes = Dictionary(grouping: homes, by: domain).values.map(\.count).sorted(by: >)
-        return sizes.indices.count { sizes.dropFirst($0 + 1).reduce(0, +) > before.votersPods.count / 2 }
-      }
-      if tolerance(homes) < tolerance(before.votersPods.compactMap(node(of:))) {
-        violate("the log tolerates fewer failures after the replacement of \(renewed)")
-      }
+    func tolerance(_ homes: [TraceNode]) -> Int {
+      let sizes = Dictionary(grouping: homes, by: \.name).values.map(\.count).sorted(by: >)
+      return sizes.indices.count { sizes.dropFirst($0 + 1).reduce(0, +) > before.votersPods.count / 2 }
+    }
+    if tolerance(homes) < tolerance(before.votersPods.compactMap(node(of:))) {
+      violate("the log tolerates fewer failures after the replacement of \(renewed)")
     }
   }
 }

@@ -24,6 +24,8 @@ struct TraceOperator {
   var left: [Step] = []
   private(set) var teams = TeamsState.unknown
   var state: LogState
+  /// Nil: no other log waits for the change that this one gets.
+  var neighbour: TraceNeighbour?
   /// The number of steps after which it is killed.
   var stepsToLive = Int.max
 
@@ -85,6 +87,7 @@ struct TraceOperator {
     if state.uid != uid { state = LogState(uid: uid) }
     state.refusals.expire(at: world.time)
     guard var (steps, situation) = plan(resource, world) else { return true }
+    if !resource.isPaused { world.fallback = fallback(of: situation) }
     let executable = steps.filter(\.isExecutable)
     let disturbances = world.disturbances
     let disruptive = executable.filter(\.isDisruptive)
@@ -211,6 +214,7 @@ struct TraceOperator {
     observation.otherNodes = world.nodes.map { $0.state(at: world.time) }
     for node in observation.otherNodes { observation.nodes[node.name] = node }
     observation.memory = state.replacements
+    observation[.configMap, Names.configMap(TraceWorld.name)] = world.configMap
     observation[.service, Self.readerSet.name] = Self.readerSet
     world.showVolumes(in: &observation)
     // An object missing from the cache is fetched before it is created.
@@ -218,8 +222,12 @@ struct TraceOperator {
     return observation
   }
 
-  private func plan(_ resource: KubernetesObject, _ world: TraceWorld) -> ([Step], Situation)? {
+  private mutating func plan(_ resource: KubernetesObject, _ world: TraceWorld) -> ([Step], Situation)? {
     var observation = observe(resource, world)
+    if var other = neighbour {
+      observation.turn = other.turn(beside: planner.assess(observation), planner, mistake)
+      neighbour = other
+    }
     mistake?.mislead(&observation)
     guard let (steps, situation) = plan(observation) else { return nil }
     let hasUnknownOutcome = steps.contains(where: \.needsConfirmation)
@@ -241,10 +249,20 @@ struct TraceOperator {
   private func plan(_ observation: Observation) -> ([Step], Situation)? {
     guard let spec = readSpec(observation.resource), let situation = try? planner.situation(observation, spec: spec)
     else { return nil }
-    let inputs = StatefulSetInputs(
-      replicas: planner.replicas(situation).count, existing: situation.statefulSet, builder: situation.builder)
-    let steps = planner.heldBackByRefusals(planner.servers(situation, desired: build(inputs)), observation)
+    let steps = planner.heldBackByRefusals(planner.servers(situation, desired: statefulSet(situation)), observation)
     return (observation.resource.isPaused ? [] : mistake?.spoil(steps, situation) ?? steps, situation)
+  }
+
+  private func statefulSet(_ situation: Situation) -> DesiredObject {
+    build(
+      StatefulSetInputs(
+        replicas: planner.replicas(situation).count, existing: situation.statefulSet, builder: situation.builder))
+  }
+
+  private func fallback(of situation: Situation) -> String? {
+    guard mistake != .keepsFailedChange else { return nil }
+    let wanted = statefulSet(situation).object.annotations[Names.appliedAnnotation]
+    return situation.builder.fallback(toRecordFor: wanted)?.canonicalJSON
   }
 
   private func writeStatus(
@@ -254,10 +272,14 @@ struct TraceOperator {
     let previous = LogStatus(of: resource)
     var status = previous
     planner.describe(situation, in: &status)
-    if world.space != nil {
+    if world.space != nil || world.isTryingChange {
       let assessment = Assessment(observation: situation.observation, contents: .success(.init(situation)))
-      status.conditions = planner.status(assessment, steps: steps, now: world.timestamp.string ?? "").conditions
-      if situation.cluster.leader != nil, !situation.spec.isHibernated, let degraded = status.condition(.degraded) {
+      let shown = steps.filter { mistake != .hidesBlockedChange || $0.reason != .restartBlocked }
+      status.conditions = planner.status(assessment, steps: shown, now: world.timestamp.string ?? "").conditions
+      if world.isTryingChange { world.checkReadyGeneration(status) }
+      if world.space != nil, situation.cluster.leader != nil, !situation.spec.isHibernated,
+        let degraded = status.condition(.degraded)
+      {
         world.checkSpace(degraded)
       }
     }

@@ -79,11 +79,17 @@ extension Trace {
       "labelSelector": ["matchLabels": [Names.instanceLabel: .string(TraceWorld.name)]],
     ]
     TraceFaults.heal(&world)
-    world.edit(.progLog, TraceWorld.name) { $0["spec"]?["topologySpreadConstraints"] = [strict] }
-    wait()
+    world.edit(.progLog, TraceWorld.name) {
+      $0["spec"]?["topologySpreadConstraints"] = [strict]
+      $0["spec"]?["rolloutDeadline"] = TraceDemand.deadline
+    }
+    world.isTryingChange = true
+    finish(&world, &history, &subjects)
+    world.isTryingChange = false
     if let pod = world.pods.first(where: { $0.unschedulableSince != nil }) {
       world.violate("\(pod.name) was stopped, and its constraint keeps it out")
     }
+    guard subjects.allSatisfy({ !$0.left.contains { $0.reason == .changeTakenBack } }) else { return }
     let claim = world.claim(ofPod: "log-0")?.uid
     world.requestReplacement(of: "log-0")
     wait()

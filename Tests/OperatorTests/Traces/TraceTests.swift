@@ -107,6 +107,8 @@ import Testing
       (.ignoresNodes, "a member is lost"), (.replacesWithoutQuorum, "the last sound copies"),
       (.ignoresPlacement, "tolerates fewer failures"), (.keepsNoVolume, "before its successor votes"),
       (.countsDowntime, "s with a quorum"), (.ignoresCordons, "cannot return"),
+      (.keepsFailedChange, "ready after a change"), (.hidesBlockedChange, "ready for its generation"),
+      (.keepsTurnWhenBlocked, "another log"),
     ])
   func plantedLoss(mistake: TraceMistake, violation: String) {
     let traces = (Self.firstSeeds[mistake, default: 0]..<600).lazy.map { Trace(seed: $0, mistake: mistake) }
@@ -118,7 +120,8 @@ import Testing
         case .ignoresFullVolumes: trace.fillsVolumes
         case .trustsSilence: trace.isCutOff
         case .keepsUnreadyLeader, .ignoresColocation, .ignoresNodes, .replacesWithoutQuorum, .ignoresPlacement,
-          .keepsNoVolume, .countsDowntime, .ignoresCordons:
+          .keepsNoVolume, .countsDowntime, .ignoresCordons, .keepsFailedChange, .hidesBlockedChange,
+          .keepsTurnWhenBlocked:
           trace.hasNodes
         default: trace.hasTeams
         }

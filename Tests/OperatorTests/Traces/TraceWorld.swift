@@ -106,6 +106,10 @@ struct TraceWorld {
   /// The UID of the claim that each volume had last, which is its key in `disks`.
   var lastClaims: [String: String] = [:]
 
+  /// The annotation in which the operator keeps its `Fallback`.
+  var fallback: String?
+  var isTryingChange = false
+
   var violations: [String] = []
   var transcript: [String] = []
   let isVerbose: Bool
