@@ -16,6 +16,7 @@ struct TransitionTests {
       try await hibernation(&load)
       try await growth(&load)
       try await unavailableClasses(&load)
+      try await missingImage(&load)
     }
     async let lives: Void = log("lives") { load in
       let worker = try await ServiceWorker(load.log, jobs: ["a", "b", "c"])
@@ -187,6 +188,21 @@ struct TransitionTests {
     }
     try await Cluster.kubectl("delete", "storageclass", log.namespace)
     try await Cluster.eventually("the same claims are left") { try await claims() == before ? () : nil }
+  }
+
+  private func missingImage(_ load: inout LoadedLog) async throws {
+    let log = load.log
+    let image = try await log.status()["image"] as? String
+    try await load.goes(through: "an image that no node has", restarting: .any) {
+      try await log.patch(#"{"spec":{"image":"proglog/logd:none","imagePullPolicy":"Never","rolloutDeadline":"15s"}}"#)
+      let message = try await log.hasCondition("Stalled", reason: "ChangeTakenBack")
+      #expect(message.contains("'kind load docker-image proglog/logd:none'"), "\(message)")
+      #expect(try await log.status()["image"] as? String == image)
+      try await Cluster.eventually("the server is back") { () -> Void? in
+        try await log.status()["readyReplicas"] as? Int == 3 ? () : nil
+      }
+      try await log.patch(#"{"spec":{"image":null,"imagePullPolicy":null,"rolloutDeadline":null}}"#)
+    }
   }
 
   /// Makes changes that clients and pods do not notice.
