@@ -82,6 +82,10 @@ struct Logd: AsyncParsableCommand {
     }
     configuration.logFormat.bootstrap(level: configuration.logLevel)
     let logger = Logger(label: "logd")
+    for (variable, remedy) in BrokerVariables.ignored(in: ProcessInfo.processInfo.environment) {
+      logger.warning(
+        "a variable of Kafka's broker has no effect", metadata: ["variable": "\(variable)", "what_to_do": "\(remedy)"])
+    }
     if checkConfig {
       print(configuration.report(settings))
       if let collector = traceSettings(configuration, logger).collector {

@@ -8,7 +8,7 @@ package struct ExpiryMetrics {
   private let leaf: Gauge
   private var authorities: [String: Gauge] = [:]
 
-  /// - Parameter use: `server`, `peer` or `kafka-external`.
+  /// - Parameter use: `server`, `peer` or `kafka-` and a listener's name.
   package init(use: String) {
     self.use = use
     leaf = Gauge(label: "proglog_tls_certificate_expiry_timestamp_seconds", dimensions: [("use", use)])

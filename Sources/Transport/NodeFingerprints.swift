@@ -18,8 +18,8 @@ package struct NodeFingerprints: Sendable, Hashable {
   package var server: Use
   /// To other nodes, and of other nodes.
   package var peer: Use
-  /// Whether Kafka's external port presents its own certificate; nil: none is configured.
-  package var isExternalKafkaLoaded: Bool?
+  /// Whether each Kafka listener that is given a certificate of its own presents it, by the listener's name.
+  package var areListenersLoaded: [String: Bool] = [:]
 
   package init(server: Use, peer: Use) {
     self.server = server

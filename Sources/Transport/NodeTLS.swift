@@ -6,8 +6,8 @@ package struct NodeTLS: Sendable {
   package let server: ReloadableTLS
   package let peer: ReloadableTLS
   let reports: HandshakeReports
-  /// nil: Kafka's external port has no certificate of its own.
-  package var externalKafka: ExternalKafkaTLS?
+  /// The certificates that Kafka's listeners have of their own, by the listeners' names.
+  package var listeners: [String: ListenerTLS] = [:]
   /// Whether callers of gRPC and HTTP may show a token in place of a certificate. Nodes never may.
   package var takesTokens = false
 
@@ -21,7 +21,7 @@ package struct NodeTLS: Sendable {
   /// The fingerprints of the certificates that new connections currently use.
   package var fingerprints: NodeFingerprints {
     var fingerprints = NodeFingerprints(server: .init(server.current.material), peer: .init(peer.current.material))
-    fingerprints.isExternalKafkaLoaded = externalKafka.map { $0.current != nil }
+    fingerprints.areListenersLoaded = listeners.mapValues { $0.current != nil }
     return fingerprints
   }
 
@@ -36,10 +36,9 @@ package struct NodeTLS: Sendable {
   ///
   /// - Returns: who that is, once the handshake is through.
   package func secureKafkaClient(
-    _ channel: any Channel, lease: ConnectionLease, takesLogins: Bool, isExternal: Bool
+    _ channel: any Channel, lease: ConnectionLease, on listener: String, as caller: TLSContexts.Caller
   ) throws -> () -> CertificateIdentity? {
-    let contexts = (isExternal ? externalKafka?.current : nil) ?? server.current
-    return try secure(channel, contexts, for: takesLogins ? .kafkaGuest : .kafkaClient, port: .kafka, lease: lease)
+    try secure(channel, listeners[listener]?.current ?? server.current, for: caller, port: .kafka, lease: lease)
   }
 
   /// For one who calls the HTTP API.

@@ -411,3 +411,13 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="ProgLogRemoteRecordsUnreadable", pod="b-0"}', value: 1}
+  - name: a listener that a member still lacks, and not one that is being added
+    interval: 1m
+    input_series:
+      - {series: 'proglog_kafka_listener_incomplete{listener="stuck"}', values: 1x40}
+      - {series: 'proglog_kafka_listener_incomplete{listener="rolling"}', values: 0x30 1x9}
+    promql_expr_test:
+      - expr: count by (alertname, listener) (ALERTS{alertstate="firing", listener!=""})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="ProgLogKafkaListenerIncomplete", listener="stuck"}', value: 1}

@@ -39,6 +39,7 @@ struct SettingsTests {
     case .retentionAge: "7d"
     case .shutdownTimeout, .retentionInterval, .maximumStaleness: "3s"
     case .kafkaPort: "9192"
+    case .kafkaListener: "name=a,port=9195,tls=false,login=password+token;name=b,port=9196,one-address=a.example:9092"
     case .kafkaExternalPort: "9194"
     case .kafkaExternalCertificateFile, .kafkaExternalKeyFile: "/nowhere/\(key.rawValue)"
     case .kafkaAutoCreate, .ioThreads, .maximumMetricSeries: "4"

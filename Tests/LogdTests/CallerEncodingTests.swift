@@ -34,7 +34,7 @@ import Testing
         return call.caller
       case .kafkaRequest:
         let header = RequestHeader(api: .createTopics, version: 2, correlation: 1)
-        return ForwardedRequest(header, body: ByteBuffer(), from: caller, isExternal: false).caller
+        return ForwardedRequest(header, body: ByteBuffer(), from: caller, on: "plain").caller
       case .stored: return caller.stored.flatMap(Caller.init(stored:))
       }
     }

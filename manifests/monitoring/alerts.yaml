@@ -173,6 +173,17 @@ groups:
           summary: "Within a month, the list of stored files may take half the memory limit of {{ $labels.namespace }}/{{ $labels.pod }}."
           description: "Raise the limit, or lower a retention."
           runbook_url: "docs/operations.md#proglogmemoryfillswithinamonth"
+      # Every rolling restart that adds or removes a listener has this for a while.
+      - alert: ProgLogKafkaListenerIncomplete
+        expr: |
+          max by (namespace, job, listener) (proglog_kafka_listener_incomplete) == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Clients of the Kafka listener {{ $labels.listener }} of {{ $labels.job }} cannot reach every member."
+          description: "They stop if one of the others becomes the leader. The servers' logs name those."
+          runbook_url: "docs/operations.md#proglogkafkalistenerincomplete"
       - alert: ProgLogClockWrong
         expr: |
           abs(proglog_clock_offset_seconds) > 0

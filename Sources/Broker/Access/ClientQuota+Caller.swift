@@ -3,15 +3,12 @@ import ReplicaInterface
 import ReplicatedState
 
 extension ClientQuota {
-  /// Kafka's name for a client that has not logged in.
-  private static let anonymous = "ANONYMOUS"
-
   /// By Kafka's precedence: the user, then the default user, then no user; for each, the client ID, the default one, then none.
   /// nil: there is none. Nodes and administrators have none.
   init?(_ direction: UsageMeter.Direction, of caller: Caller, in table: AccessTable) {
     guard caller.identity?.profile ?? .client == .client else { return nil }
     let key: QuotaKey = direction == .produce ? .producerByteRate : .consumerByteRate
-    let (user, id) = (caller.user ?? Self.anonymous, caller.clientID ?? "")
+    let (user, id) = (caller.user ?? Principal.anonymousName, caller.clientID ?? "")
     func rate(_ user: QuotaEntity.Name, _ client: QuotaEntity.Name) -> Int? {
       table.quota(key, of: QuotaEntity(user: user, clientID: client)).map { max(1, Int(exactly: $0.rounded()) ?? .max) }
     }

@@ -1,4 +1,5 @@
 package import Authorization
+import Basics
 package import Certificates
 import ConfigFiles
 import LogFormat
@@ -63,6 +64,29 @@ package final class Gate: Sendable {
 
   /// nil: the rules cannot know the certificate's owner by any name, or there are none.
   package func principal(of certificate: CertificateIdentity) -> Principal? { access?.caller(certificate) }
+
+  /// The rules know a client without a login as this, where a listener admits one. It is nil if there are no rules.
+  package var anonymous: Principal? {
+    guard access != nil else { return nil }
+    return Identity(subject: Subject(Principal.anonymousName), profile: .client).map { Principal(identity: $0) }
+  }
+
+  /// This changes whenever the ACLs or the policy file do.
+  package var rightsVersion: String { "\(accessRevision) \(access?.policy?.version.description ?? "")" }
+
+  /// Describes the ACLs and the lines of the policy file that let ``anonymous`` in without naming it.
+  package var wildcardsAdmittingAnonymous: [String] {
+    guard let access else { return [] }
+    var filter = ACLFilter()
+    filter.principal = ExactText(ACL.userPrefix + ACL.wildcard.text)
+    filter.permission = .allow
+    let acls = (published.acls?.selected(by: filter) ?? []).map { "ACL: \($0)" }
+    guard let policy = access.policy?.current, policy.mayAllowStrangers else { return acls }
+    // Such a model gives everybody the rights that come with any line.
+    let model = "the model, which can match any name, so that everybody may look up brokers and coordinators"
+    return [model] + policy.wildcards(admitting: Subject(Principal.anonymousName)).map { "\($0) of the policy file" }
+      + acls
+  }
 
   /// The committed ACLs, users and quotas; empty before cluster version 3. nil: this node does not know them yet.
   package var accessTable: AccessTable? { published.table }

@@ -14,18 +14,20 @@ package struct TLSContexts: Sendable {
     case kafkaClient
     /// As those three, or somebody without a certificate who is going to show a password or a token.
     case guest, httpGuest, kafkaGuest
+    /// A client of Kafka that is not asked for a certificate, so that one from another authority does no harm.
+    case kafkaStranger
     /// A node, in a protocol without ALPN.
     case node
 
     fileprivate var profile: CertificateProfile { self == .node ? .node : .client }
 
-    fileprivate var admitsGuests: Bool { self == .guest || self == .httpGuest || self == .kafkaGuest }
+    fileprivate var admitsGuests: Bool { [.guest, .httpGuest, .kafkaGuest, .kafkaStranger].contains(self) }
 
     fileprivate var applicationProtocols: [String] {
       switch self {
       case .client, .guest: ["h2"]
       case .httpClient, .httpGuest: ["http/1.1"]
-      case .kafkaClient, .kafkaGuest, .node: []
+      case .kafkaClient, .kafkaGuest, .kafkaStranger, .node: []
       }
     }
   }
@@ -51,6 +53,7 @@ package struct TLSContexts: Sendable {
     for caller in Caller.allCases {
       var configuration = try material.serverConfiguration(applicationProtocols: caller.applicationProtocols)
       if caller.admitsGuests { configuration.certificateVerification = .optionalVerification }
+      if caller == .kafkaStranger { configuration.certificateVerification = .none }
       servers[caller] = try Self.context(configuration, material)
     }
     self.servers = servers

@@ -1,4 +1,5 @@
 import LogFormat
+import Logging
 package import NIOCore
 package import Transport
 
@@ -6,9 +7,11 @@ package import Transport
 extension Forwarder {
   /// Joins a client's socket to the leader. The socket may be on any event loop, and must not be read until this completes.
   ///
-  /// - Returns: false if the socket is left to this node, which leads or has found no leader.
-  package func tunnel(_ client: any Channel, lease: ConnectionLease, keeper: ConnectionKeeper) -> EventLoopFuture<Bool>
-  {
+  /// - Parameter listener: is passed to the leader's ``ForwardingServer/findTunnelEnd``.
+  /// - Returns: false if the socket is left to this node, which leads or has found no leader with that listener.
+  package func tunnel(
+    _ client: any Channel, to listener: String?, lease: ConnectionLease, keeper: ConnectionKeeper
+  ) -> EventLoopFuture<Bool> {
     let joined = eventLoop.makePromise(of: Bool.self)
     let lastChance = now + patience
     func retry() {
@@ -25,6 +28,7 @@ extension Forwarder {
       guard case .leader(let term) = decision, var handshake = makeHandshake() else { return retry() }
       handshake.greeting.client = address
       handshake.greeting.wantsLogin = true
+      handshake.greeting.listener = listener
       dialedTunnels += 1
       join(client, lease, by: handshake, keeper).hop(to: eventLoop).assumeIsolated().whenComplete { [self] result in
         dialedTunnels -= 1
@@ -34,6 +38,15 @@ extension Forwarder {
           tunnel.closeFuture.hop(to: eventLoop).assumeIsolated().whenComplete { _ in self.tunnelCount -= 1 }
           watch(client, of: term) { client.closeAtOnce() }
           joined.succeed(true)
+        // The leader still takes calls and the clients of other listeners, so the route to it stays.
+        case .failure(LeaderHandshake.Failure.refused(let reason)) where listener != nil:
+          warn(
+            "the leader does not take the clients of a Kafka listener",
+            [
+              "leader": "\(handshake.leader)", "listener": "\(listener ?? "")", "why": "\(reason)",
+              "what_to_do": "upgrade the leader if it is older, and give all members the same --kafka-listener",
+            ])
+          joined.succeed(false)
         case .failure(let failure as LeaderHandshake.Failure):
           note(failure, of: handshake)
           retry()

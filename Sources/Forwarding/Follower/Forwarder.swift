@@ -172,7 +172,7 @@ package final class Forwarder {
     warn("cannot forward to the leader", metadata)
   }
 
-  private func warn(_ line: Logger.Message, _ metadata: Logger.Metadata) {
+  func warn(_ line: Logger.Message, _ metadata: Logger.Metadata) {
     guard let leftOut = throttle.admit(at: now) else { return }
     logger.warning(line, metadata: metadata.merging(["left_out": "\(leftOut)"]) { $1 })
   }

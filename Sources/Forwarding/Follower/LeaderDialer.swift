@@ -52,6 +52,7 @@ struct LeaderHandshake: Sendable {
         connection.onClose = nil
         completion(.success((connection, welcome)))
       case .welcome(.notLeader): throw Failure.unavailable("it no longer leads")
+      case .welcome(.noListener): throw Failure.refused("it has no such listener, or one with other security")
       default: throw Failure.refused("it does not know this node as a member")
       }
     }

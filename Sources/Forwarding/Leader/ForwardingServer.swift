@@ -9,6 +9,8 @@ package import Transport
 
 /// Serves what other members forward. Make and call it on the node's event loop.
 package final class ForwardingServer {
+  package typealias TunnelEnd = (BridgedChannel) throws -> Void
+
   /// A member sends this to the gRPC port ahead of TLS. Earlier releases close such a connection.
   package static let protocolByte: UInt8 = 0x02
   /// For the TLS handshake and the greeting together.
@@ -19,8 +21,8 @@ package final class ForwardingServer {
   private static let jsonBytesPerByte = 6
 
   package var services: [ForwardedCall.API: (IncomingCall) -> Void] = [:]
-  /// Takes the connection of a Kafka client. It is nil while the node takes none.
-  package var acceptTunnel: ((BridgedChannel) throws -> Void)?
+  /// Finds who takes the connection of a Kafka client that came to a member's listener, if anybody does.
+  package var findTunnelEnd: (_ listener: String?) -> TunnelEnd? = { _ in nil }
   private let broker: Broker
   private let logger: Logger
   private var links: [String: MemberLink] = [:]
@@ -47,7 +49,8 @@ package final class ForwardingServer {
     connection.onFrame = { [self] frame in
       timer.cancel()
       guard case .greeting(let greeting) = frame else { throw ForwardingViolation("it has sent no greeting") }
-      let welcome = isCertified(greeting.member) ? welcome(to: greeting) : .notMember
+      let tunnelEnd = greeting.client == nil ? nil : findTunnelEnd(greeting.listener)
+      let welcome = isCertified(greeting.member) ? welcome(to: greeting, hasTunnelEnd: tunnelEnd != nil) : .notMember
       let namesUser = welcome == .accepted && greeting.wantsLogin
       connection.send(.welcome(namesUser ? .loginFollows : welcome))
       guard welcome != .notMember else { throw ForwardingViolation("it is not a member of this cluster") }
@@ -57,19 +60,22 @@ package final class ForwardingServer {
       connection.leavePipeline()
       do {
         if namesUser { try channel.pipeline.syncOperations.addHandler(TunnelLoginWriter()) }
-        try acceptTunnel?(BridgedChannel(channel, to: channel.eventLoop, from: client, identify: nil))
+        try tunnelEnd?(BridgedChannel(channel, to: channel.eventLoop, from: client, identify: nil))
       } catch {
         channel.close(promise: nil)
       }
     }
   }
 
-  private func welcome(to greeting: ForwardingFrame.Greeting) -> ForwardingFrame.Welcome {
+  private func welcome(to greeting: ForwardingFrame.Greeting, hasTunnelEnd: Bool) -> ForwardingFrame.Welcome {
     let status = broker.cluster.nodeStatus
-    let isServed = greeting.client == nil ? !services.isEmpty : acceptTunnel != nil && broker.takesWrites
+    let isServed = greeting.client == nil ? !services.isEmpty : broker.takesWrites
     guard broker.termAsLeader == greeting.term, isServed else { return .notLeader }
     let isMember = status.configuration?.members.contains { $0.peer.id.name == greeting.member } ?? false
-    return isMember && status.clusterID == greeting.clusterID ? .accepted : .notMember
+    guard isMember, status.clusterID == greeting.clusterID else { return .notMember }
+    guard greeting.client != nil, !hasTunnelEnd else { return .accepted }
+    // Earlier releases name no listener, and know no other answer.
+    return greeting.listener == nil ? .notLeader : .noListener
   }
 
   private func serveCalls(over connection: FrameHandler, _ greeting: ForwardingFrame.Greeting) throws {

@@ -14,6 +14,9 @@ enum ForwardingFrame {
     var client: SocketAddress?
     /// Whether the member asks for that client's user. Release 0.4.0 ignores this, and never asks.
     var wantsLogin = false
+    /// The listener that the client came to, in the words of Kafka's server. nil stands for the only one that earlier
+    /// releases pass on. They refuse a greeting that names one, because it is a frame of another kind.
+    var listener: String?
   }
 
   enum Welcome: UInt8 {
@@ -22,6 +25,8 @@ enum ForwardingFrame {
     case notMember = 2
     /// The tunnel is accepted, and the leader sends frames up to the login that the member has asked for.
     case loginFollows = 3
+    /// The leader has no listener like the one that the greeting names.
+    case noListener = 4
   }
 
   case greeting(Greeting)
@@ -52,7 +57,7 @@ struct ForwardingViolation: Error, CustomStringConvertible {
 extension ForwardingFrame {
   private enum Kind: UInt8 {
     case greeting = 1
-    case welcome, open, message, endOfRequest, cancel, drain, credit, declined, answer, login
+    case welcome, open, message, endOfRequest, cancel, drain, credit, declined, answer, login, listenerGreeting
   }
 
   /// - Parameter now: deadlines travel as the time that is left, because members share no clock.
@@ -65,7 +70,8 @@ extension ForwardingFrame {
     }
     switch self {
     case .greeting(let greeting):
-      begin(.greeting)
+      begin(greeting.listener == nil ? .greeting : .listenerGreeting)
+      if let listener = greeting.listener { buffer.put(text: listener) }
       buffer.put(text: greeting.clusterID)
       buffer.put(text: greeting.member)
       buffer.put(greeting.term.rawValue)
@@ -106,11 +112,12 @@ extension ForwardingFrame {
     let kind = try rest.take(choice: Kind.self)
     let id = try rest.take(UInt64.self)
     switch kind {
-    case .greeting:
+    case .greeting, .listenerGreeting:
+      let listener = kind == .greeting ? nil : try rest.takeText() ?? ""
       self = .greeting(
         try Greeting(
           clusterID: rest.takeText() ?? "", member: rest.takeText() ?? "", term: Term(rest.take(UInt64.self)),
-          client: rest.takeAddress(), wantsLogin: rest.readInteger(as: UInt8.self) == 1))
+          client: rest.takeAddress(), wantsLogin: rest.readInteger(as: UInt8.self) == 1, listener: listener))
     case .welcome: self = .welcome(try rest.take(choice: Welcome.self))
     case .open: self = .open(id, try rest.takeCall(now: now))
     case .message: self = .message(id, rest.slice())

@@ -174,7 +174,9 @@ extension Proglog_Admin_V1_GetStatusResponse {
     if let measured = status.disk { disk = Proglog_Admin_V1_DiskStatus(measured) }
     retention = Proglog_Admin_V1_RetentionStatus(status.retention)
     if let security { tls = Proglog_Admin_V1_TLSStatus(security) }
-    settings["kafka-external-certificate"] = security?.isExternalKafkaLoaded.map { $0 ? "loaded" : "missing" }
+    for (listener, isLoaded) in security?.areListenersLoaded ?? [:] {
+      settings["kafka-\(listener)-certificate"] = isLoaded ? "loaded" : "missing"
+    }
     // The operator learns from this that the node can serve Kafka's clients at one address.
     settings["kafka-one-address"] = "supported"
   }

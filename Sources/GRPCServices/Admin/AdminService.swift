@@ -16,19 +16,19 @@ package struct AdminService: Sendable {
 
   private let control: any ClusterControl
   private let fingerprints: @Sendable () -> NodeFingerprints?
-  private let fileVersions: @Sendable () -> [String: String]
+  private let moreSettings: @Sendable () -> [String: String]
   private let gate: Gate
   private let queues: Queues?
 
   /// - Parameters:
   ///   - fingerprints: of the certificates in use; nil for a node without TLS.
-  ///   - fileVersions: further settings of the status, which name the versions of reloaded files.
+  ///   - moreSettings: further settings of the status, such as the versions of reloaded files.
   package init(
     control: any ClusterControl, gate: Gate, queues: Queues? = nil,
     fingerprints: @escaping @Sendable () -> NodeFingerprints?,
-    fileVersions: @escaping @Sendable () -> [String: String] = { [:] }
+    moreSettings: @escaping @Sendable () -> [String: String] = { [:] }
   ) {
-    self.fileVersions = fileVersions
+    self.moreSettings = moreSettings
     self.control = control
     self.gate = gate
     self.queues = queues
@@ -52,7 +52,7 @@ package struct AdminService: Sendable {
 
   @Sendable private func getStatus(_ request: Proglog_Admin_V1_GetStatusRequest, _ call: RPCCall) {
     var response = Proglog_Admin_V1_GetStatusResponse(control.nodeStatus, fingerprints())
-    response.settings.merge(fileVersions()) { $1 }
+    response.settings.merge(moreSettings()) { $1 }
     if let recovery = control.recoveryStatus { response.recovery = .init(recovery) }
     response.queueProblems = queues?.problems ?? []
     call.respond(with: response)

@@ -1,3 +1,4 @@
+import Authorization
 import Broker
 import KafkaProtocol
 import LogFormat
@@ -10,8 +11,9 @@ import Tracing
 final class KafkaSession {
   /// Counts the node's connections.
   let number: Int
-  /// Whether it came to the port for clients outside the members' network.
-  let isExternal: Bool
+  let listener: ServedListener
+  /// It is the listener's, or less than that for a connection that another member has passed on.
+  let security: ListenerSecurity
   var login: KafkaLogin?
   /// The login that is under way, the first or a later one. If it `isBare`, its tokens come without Kafka's header.
   var exchange: (state: SaslExchange, isBare: Bool)?
@@ -43,16 +45,34 @@ final class KafkaSession {
   var lastFetchSession: Int32 = 0
   private let identify: () -> Principal?
   private var certified: Principal?
+  private let anonymous: Principal?
 
-  /// - Parameter identify: says whose certificate the client has, once it has shown one.
-  init(number: Int, isExternal: Bool, identify: @escaping () -> Principal?) {
+  /// - Parameters:
+  ///   - anonymous: is the client while it has shown nothing, if `security` admits that.
+  ///   - identify: says whose certificate the client has, once it has shown one.
+  init(
+    number: Int, listener: ServedListener, security: ListenerSecurity, anonymous: Principal? = nil,
+    identify: @escaping () -> Principal?
+  ) {
     self.number = number
-    self.isExternal = isExternal
+    self.listener = listener
+    self.security = security
+    self.anonymous = security.admitsAnybody ? anonymous : nil
     self.identify = identify
   }
 
-  /// nil: the client is anonymous.
-  var principal: Principal? {
+  /// nil: the client has shown nothing yet, or need not because the node has no rules.
+  var principal: Principal? { proven ?? anonymous }
+
+  /// Connections are counted against this user's share. Without one they count by address, because all teams are ANONYMOUS.
+  var provenUser: String? { proven?.identity.subject.text }
+
+  var loginKind: ListenerSecurity.Login {
+    if let login { return login.expiry == nil ? .password : .token }
+    return proven == nil ? .anonymous : .certificate
+  }
+
+  private var proven: Principal? {
     if let login { return Principal(identity: login.identity) }
     if certified == nil { certified = identify() }
     return certified

@@ -34,6 +34,7 @@ extension KafkaFailure {
       default: []
       }
     self.init(KafkaErrorCode(error), error.description, records: records)
+    if case .notWritten(let cause) = error, let text = cause.descriptionWithoutAddress { message = text }
   }
 
   init(_ error: ProduceError) {
@@ -53,7 +54,7 @@ extension KafkaFailure {
       case .mirrored: .policyViolation
       case .groupsFull: .invalidCommitOffsetSize
       }
-    self.init(code, error.description)
+    self.init(code, error.descriptionWithoutAddress ?? error.description)
   }
 
   /// - Parameter version: of the Produce request.
@@ -217,5 +218,17 @@ extension KafkaErrorCode {
       case .unreadable, .timeNotFound: .storageError
       case .batch(let refusal): KafkaErrorCode(refusal)
       }
+  }
+}
+
+extension ProduceError {
+  /// A hint has the address of the leader's gRPC API, and Kafka's clients are told only those of their listener. It is nil for
+  /// an error without a hint.
+  fileprivate var descriptionWithoutAddress: String? {
+    switch self {
+    case .notLeader(let leader?): Self.notLeader(LeaderHint(id: leader.id, address: nil)).description
+    case .transferring(let leader): Self.transferring(to: LeaderHint(id: leader.id, address: nil)).description
+    default: nil
+    }
   }
 }

@@ -1,5 +1,6 @@
 package import Basics
 import Broker
+import ConfigFiles
 import LogFormat
 import Raft
 import ReplicaInterface
@@ -7,14 +8,15 @@ import Synchronization
 
 /// Where members listen for Kafka's clients, as they say in gossip.
 package final class KafkaAddresses: Sendable {
-  /// The tags that say it.
-  private static let tag = "kafka"
   private static let rackTag = "rack"
 
   private struct State {
-    var own: HostPort?
+    /// These are keyed by the listeners' names.
+    var own: [String: HostPort] = [:]
+    var ownTags: [String: String] = [:]
     var ownRack: String?
-    var others: [String: HostPort] = [:]
+    /// The same for each member that has told its listeners, by the member's name.
+    var others: [String: [String: HostPort]] = [:]
     var racks: [String: String] = [:]
     var failed: Set<String> = []
     var awaitsGossip: Bool
@@ -38,23 +40,23 @@ package final class KafkaAddresses: Sendable {
   /// The node has asked all whom it knows, and ``update(_:)`` has had their answers.
   package func noteGossipWasAsked() { state.withLock { $0.awaitsGossip = false } }
 
-  /// This node listens there.
-  package func listen(at address: HostPort, rack: String?) { state.withLock { ($0.own, $0.ownRack) = (address, rack) } }
-
-  /// The gossip tags that advertise this node's Kafka address and rack.
-  package var tags: [String: String] {
+  /// - Parameter addresses: are where this node's listeners are reached, by their names.
+  package func listen(at addresses: [String: HostPort], rpcHost: String, rack: String?) {
     state.withLock { state in
-      var tags: [String: String] = [:]
-      tags[Self.tag] = state.own?.description
-      tags[Self.rackTag] = state.ownRack
-      return tags
+      state.own = addresses
+      state.ownRack = rack
+      state.ownTags = ListenerTags.tags(addresses, rpcHost: rpcHost)
+      state.ownTags[Self.rackTag] = rack
     }
   }
+
+  /// The gossip tags that advertise this node's listeners and rack.
+  package var tags: [String: String] { state.withLock(\.ownTags) }
 
   /// - Parameter members: the tags of those that are alive, by their names. Of others the last address is kept, for they may be back soon.
   package func update(_ members: [(name: String, tags: [String: String])]) {
     let found = members.compactMap { member in
-      member.tags[Self.tag].flatMap { HostPort($0) }.map { (member.name, $0) }
+      ListenerTags.addresses(in: member.tags).map { (member.name, $0) }
     }
     state.withLock { state in
       state.others.merge(found) { $1 }
@@ -65,22 +67,30 @@ package final class KafkaAddresses: Sendable {
     }
   }
 
-  /// The members as they are told to clients.
-  ///
-  /// - Parameter outside: for a client that came to the external port.
-  func cluster(_ status: NodeStatus, outside: ClientAddressBook?) -> KafkaCluster {
+  /// Returns the nodes that have told their listeners, and have none of this name.
+  func nodes(lacking listener: String) -> Set<String> {
+    state.withLock { Set($0.others.filter { $0.value[listener] == nil }.keys) }
+  }
+
+  /// The members as they are told to the clients of a listener.
+  func cluster(_ status: NodeStatus, on listener: ServedListener) -> KafkaCluster {
     let own = status.peer.id.name
     // Gossip takes seconds to notice, and knows nothing of a member that joined by an RPC address.
     let unreached =
       status.configuration?.members.map(\.peer).filter { status.reached[$0] == nil && !status.untried.contains($0) }
       .map(\.id.name) ?? []
-    return state.withLock { state in
-      var (addresses, racks) = (state.others, state.racks)
-      (addresses[own], racks[own]) = (state.own, state.ownRack)
+    let listed = listener.addressBook?.contents.members.compactMapValues { HostPort($0) }
+    let lacking = nodes(lacking: listener.name)
+    let cluster = state.withLock { state in
+      var told = state.others.compactMapValues { $0[listener.name] }
+      told[own] = state.own[listener.name]
+      var racks = state.racks
+      racks[own] = state.ownRack
       racks.merge(listedRacks()) { advertised, listed in advertised.isEmpty ? listed : advertised }
       return KafkaCluster(
-        status, addresses: outside?.members.compactMapValues { HostPort($0) } ?? addresses,
-        usualPort: outside == nil ? state.own?.port : nil, racks: racks, failed: state.failed.union(unreached))
+        status, addresses: listed ?? told, usualPort: listed == nil ? told[own]?.port : nil, lacking: lacking,
+        racks: racks, failed: state.failed.union(unreached))
     }
+    return listener.sharedAddress.map(cluster.asOneBroker) ?? cluster
   }
 }

@@ -40,10 +40,11 @@ struct KafkaCluster: Hashable, Sendable {
   /// - Parameters:
   ///   - addresses: where members listen for Kafka's clients, by their names.
   ///   - usualPort: of a member without an address, which was joined by its RPC address and not met in gossip; nil: it is left out.
+  ///   - lacking: members that are known not to have the listener, so that no address is guessed for them.
   ///   - failed: members that gossip takes for dead, or that this node cannot connect to.
   init(
-    _ status: NodeStatus, addresses: [String: HostPort], usualPort: Int? = nil, racks: [String: String] = [:],
-    failed: Set<String> = []
+    _ status: NodeStatus, addresses: [String: HostPort], usualPort: Int? = nil, lacking: Set<String> = [],
+    racks: [String: String] = [:], failed: Set<String> = []
   ) {
     id = status.clusterID.map(ClusterID.forKafka)
     // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
@@ -52,7 +53,9 @@ struct KafkaCluster: Hashable, Sendable {
     isLed = status.leader != nil
     let members: [(name: String, rpcAddress: String)] =
       status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
-    let located = Self.locate(members, known: addresses, usualPort: usualPort)
+    let located = Self.locate(
+      members.filter { addresses[$0.name] != nil || !lacking.contains($0.name) }, known: addresses, usualPort: usualPort
+    )
     for (name, _) in members {
       // `east-1` and `west-1` cannot both have 1.
       let number = replicas.contains(Self.number(of: name)) ? Self.hashedNumber(of: name) : Self.number(of: name)

@@ -42,6 +42,8 @@ final class KafkaConnection: ChannelDuplexHandler {
   /// Whether the connection counts against its caller's share.
   private var isLeaseActive = false
   private var isLoginAnnounced = false
+  /// The metrics count the connection under this login.
+  private var countedLogin: ListenerSecurity.Login?
   private var isFlushScheduled = false
   /// Small answers that wait for the end of this turn. Their requests were bounded by `order`.
   private var gathered: [ByteBuffer] = []
@@ -77,7 +79,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     self.scheduler = scheduler
     opened = handlers.environment.now
     lastActive = opened
-    let tokenBytes = handlers.tokens == nil ? 0 : TokenVerifier.maximumTokenBytes
+    let tokenBytes = session.security.logins.contains(.token) ? TokenVerifier.maximumTokenBytes : 0
     assembler = FrameAssembler(maximumFrameBytes: Self.maximumLoginBytes + tokenBytes, endianness: .big)
     session.firstTermAsLeader = handlers.broker.termAsLeader
     session.nextRequest = { [weak self] in self?.frames.first?.bytes }
@@ -100,12 +102,21 @@ final class KafkaConnection: ChannelDuplexHandler {
     oversized = nil
     assembler = FrameAssembler(maximumFrameBytes: 0)
     onHold(0, true)
+    count(as: nil)
     let open = openCalls
     calls = [:]
     for call in open { call.end() }
     handlers.consumerMoves.value.connectionEnded(session.number)
     handlers.fetchSessions.value.connectionEnded(session.number)
     handlers.shareSessions.value.connectionEnded(session.number, byServer: isClosing && !isInputClosed)
+  }
+
+  private func count(as login: ListenerSecurity.Login?) {
+    guard login != countedLogin else { return }
+    let metrics = handlers.listenerMetrics.value
+    if let countedLogin { metrics.closed(.init(listener: listener.name, login: countedLogin)) }
+    if let login { metrics.opened(.init(listener: listener.name, login: login)) }
+    countedLogin = login
   }
 
   private var openCalls: [KafkaCall] { calls.sorted { $0.key < $1.key }.map(\.value) }
@@ -156,7 +167,9 @@ final class KafkaConnection: ChannelDuplexHandler {
         return
       } catch {
         // The first bytes of a TLS handshake, taken for a length.
-        if error.length >> 16 == 0x1603 { throw .init(reason: "it uses TLS, but this node does not", label: "tls") }
+        if error.length >> 16 == 0x1603 {
+          throw .init(reason: "it uses TLS, but the listener \(listener.name) does not", label: "tls")
+        }
         let request = OversizedProduce(length: Int(error.length), keeping: error.maximum)
         guard handlers.knows(session), error.length <= OversizedProduce.maximumBytes else { throw request.refusal }
         oversized = request
@@ -212,11 +225,11 @@ final class KafkaConnection: ChannelDuplexHandler {
       do { header = try RequestHeader(decoding: &body) } catch { return refuse("\(error)", "malformed") }
     }
     if !isLeaseActive, handlers.knows(session) {
-      let user = session.principal?.identity.subject.text
-      if let refusal = lease.activate(user: user) { return refuse(refusal.description, "too_many") }
+      if let refusal = lease.activate(user: session.provenUser) { return refuse(refusal.description, "too_many") }
       isLeaseActive = true
       announceLogin(context)
     }
+    if isLeaseActive { count(as: session.loginKind) }
     let number = order.begin(bytes: frame.readableBytes)
     let call = KafkaCall(
       header: header, session: session, address: client, eventLoop: context.eventLoop,
@@ -233,7 +246,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   private func announceLogin(_ context: ChannelHandlerContext) {
     guard !exchange(&isLoginAnnounced, with: true) else { return }
-    context.triggerUserOutboundEvent(ClientLogin(user: session.principal?.identity.subject.text), promise: nil)
+    context.triggerUserOutboundEvent(ClientLogin(user: session.provenUser), promise: nil)
   }
 
   private func send(_ answer: Answer, to number: UInt64) {
@@ -319,7 +332,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
   var client: SocketAddress? { lease.client }
 
-  var isExternal: Bool { session.isExternal }
+  var listener: ServedListener { session.listener }
 
   func answerWaitingFetches() {
     for call in openCalls where call.header.api == KafkaAPI.fetch.rawValue || call.isShareFetch { call.drain() }

@@ -34,14 +34,18 @@ package final class KafkaConnections {
 
   /// Serves a client on a channel of the node's event loop.
   ///
-  /// - Parameter identify: names the owner of the client's certificate.
+  /// - Parameters:
+  ///   - security: replaces the listener's.
+  ///   - identify: names the owner of the client's certificate.
   package func accept(
-    _ channel: any Channel, isExternal: Bool = false, lease: ConnectionLease, scheduler: FairScheduler,
-    identify: @escaping () -> Principal? = { nil }
+    _ channel: any Channel, on listener: ServedListener, with security: ListenerSecurity? = nil, lease: ConnectionLease,
+    scheduler: FairScheduler, identify: @escaping () -> Principal? = { nil }
   ) throws {
     lastNumber += 1
     let number = lastNumber
-    let session = KafkaSession(number: number, isExternal: isExternal, identify: identify)
+    let session = KafkaSession(
+      number: number, listener: listener, security: security ?? listener.settings.security,
+      anonymous: handlers.broker.gate.anonymous, identify: identify)
     let this = NIOLoopBound(self, eventLoop: eventLoop)
     let hold = handlers.broker.gate.memory.makeHold {
       // At once if possible: other connections may be read in this turn.
@@ -74,7 +78,7 @@ package final class KafkaConnections {
     let (this, interval) = (NIOLoopBound(self, eventLoop: eventLoop), handlers.leaderWatch.value.checkInterval)
     sweep = eventLoop.scheduleRepeatedTask(initialDelay: Self.sweepInterval, delay: Self.sweepInterval) { _ in
       this.value.closeOverdue()
-      this.value.handlers.reviewExternalAddresses()
+      this.value.handlers.listenerReview.value.review()
     }
     watch = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
       this.value.checkLeader()
@@ -84,7 +88,7 @@ package final class KafkaConnections {
     moves = eventLoop.scheduleRepeatedTask(
       initialDelay: ConsumerMoves.checkInterval, delay: ConsumerMoves.checkInterval
     ) {
-      [handlers] _ in handlers.consumerMoves.value.check(addresses: handlers.addresses)
+      [handlers] _ in handlers.consumerMoves.value.check()
     }
   }
 
@@ -118,8 +122,11 @@ package final class KafkaConnections {
 
   /// A client that knows only one broker finds the next leader only by connecting again.
   private func drainSharedAddress() {
-    guard handlers.hasOneAddress, handlers.broker.termAsLeader == nil else { return }
-    for (connection, _) in oldestFirst where connection.isExternal { connection.drain() }
+    let shared = handlers.listeners.filter { $0.sharedAddress != nil }
+    guard !shared.isEmpty, handlers.broker.termAsLeader == nil else { return }
+    for (connection, _) in oldestFirst where shared.contains(where: { $0 === connection.listener }) {
+      connection.drain()
+    }
   }
 
   /// See ``AwaitedOffsets``.

@@ -27,6 +27,7 @@ package struct ForwardedRequest: Sendable {
   package var javaSubject: String?
   package var isAdmin: Bool
   package var address: SocketAddress?
+  /// Whether the client came to the listener `external`, unless the request names its listener.
   package var isExternal: Bool
 
   /// Whether it is the leader's own question to a follower, for which no client waits.
@@ -43,12 +44,35 @@ package struct ForwardedRequest: Sendable {
 }
 
 extension ForwardedRequest {
-  init(_ header: RequestHeader, body: ByteBuffer, from caller: Caller, isExternal: Bool) {
+  /// With this key, the body begins with the request's own key and its listener's name. Earlier releases refuse it. They
+  /// would ignore a new field, and answer with the addresses of another listener.
+  private static let namedListenerAPI: Int32 = -2
+
+  init(_ header: RequestHeader, body: ByteBuffer, from caller: Caller, on listener: String) {
     self.init(
       api: Int32(header.api), version: Int32(header.version), correlation: header.correlation, body: body,
       subject: caller.user ?? "", certificateSubject: caller.identity?.certificateSubject,
-      isAdmin: caller.identity?.profile == .admin, address: caller.address, isExternal: isExternal)
+      isAdmin: caller.identity?.profile == .admin, address: caller.address,
+      isExternal: listener == KafkaListener.externalName)
     javaSubject = caller.identity?.javaSubject
+    guard listener != impliedListener else { return }
+    api = Self.namedListenerAPI
+    self.body = ByteBuffer(integer: header.api)
+    self.body.writeInteger(Int16(listener.utf8.count))
+    self.body.writeString(listener)
+    self.body.writeImmutableBuffer(body)
+  }
+
+  private var impliedListener: String { isExternal ? KafkaListener.externalName : KafkaListener.defaultName }
+
+  /// The request as the client sent it, and the listener that it came to. It is nil if those are malformed.
+  var contents: (api: Int32, body: ByteBuffer, listener: String)? {
+    guard api == Self.namedListenerAPI else { return (api, body, impliedListener) }
+    var rest = body
+    guard let api = rest.readInteger(as: Int16.self), let length = rest.readInteger(as: UInt16.self),
+      let listener = rest.readString(length: Int(length))
+    else { return nil }
+    return (Int32(api), rest.slice(), listener)
   }
 
   var caller: Caller {
@@ -79,7 +103,7 @@ extension KafkaHandlers {
   func forward(_ call: KafkaCall, _ body: ByteBuffer, orElse serveHere: @escaping () -> Void) {
     let status = broker.cluster.nodeStatus
     guard let forwarder, let leader = status.leader, leader.peer != status.peer else { return serveHere() }
-    let request = ForwardedRequest(call.header, body: body, from: call.caller, isExternal: call.session.isExternal)
+    let request = ForwardedRequest(call.header, body: body, from: call.caller, on: call.session.listener.name)
     forwarder.forward(request, to: status.reached[leader.peer] ?? leader.address) { outcome in
       switch outcome {
       // The leader would have closed the connection.
@@ -106,17 +130,20 @@ extension KafkaHandlers {
       }
       return completion(RollCall.encode(consumerMoves.value.guests.answer(call, at: environment.now)))
     }
-    guard let api = Int16(exactly: request.api).flatMap(KafkaAPI.init), RequestTable[api].route == .leader,
+    guard let contents = request.contents else { throw .invalid("the name of the listener is malformed") }
+    guard let api = Int16(exactly: contents.api).flatMap(KafkaAPI.init), RequestTable[api].route == .leader,
       let version = Int16(exactly: request.version), api.versions.contains(version)
-    else { throw .invalid("version \(request.version) of Kafka's API \(request.api) cannot be forwarded") }
+    else { throw .invalid("version \(request.version) of Kafka's API \(contents.api) cannot be forwarded") }
     let client = request.caller.identity.map { Principal(identity: $0) }
+    let listener = listener(named: contents.listener) ?? ServedListener(absent: contents.listener)
     let call = KafkaCall(
       header: RequestHeader(api: api, version: version, correlation: request.correlation),
-      session: KafkaSession(number: 0, isExternal: request.isExternal) { client }, address: request.address,
+      session: KafkaSession(number: 0, listener: listener, security: listener.settings.security) { client },
+      address: request.address,
       eventLoop: environment.eventLoop, began: environment.now, longWork: broker.longWork, onHandOver: {},
       onAnswer: { completion(($0.parts ?? []).joined()) })
     // Not routed again: if leadership has moved meanwhile, the client gets NOT_CONTROLLER.
-    do throws(MalformedFields) { try dispatch(api, call, request.body) } catch {
+    do throws(MalformedFields) { try dispatch(api, call, contents.body) } catch {
       throw .invalid("\(api.name) is malformed: \(error)")
     }
   }

@@ -6,15 +6,17 @@ import LogFormat
 import ReplicaInterface
 import ReplicatedState
 
-/// A client is the user that it logged in as, or else the owner of its certificate.
+/// A client is the user that it logged in as, or else the owner of its certificate, or else anonymous.
 extension KafkaHandlers {
-  /// By which clients can log in. If there is any, they need no certificate.
-  var mechanisms: [SaslExchange.Mechanism] {
-    SaslExchange.Mechanism.allCases.filter { $0 == .bearer ? tokens != nil : takesPasswords }
+  func mechanisms(of session: KafkaSession) -> [SaslExchange.Mechanism] {
+    SaslExchange.Mechanism.allCases.filter { session.security.logins.contains($0 == .bearer ? .token : .password) }
   }
 
-  /// Without TLS, a port that is open to all stays so whatever users the log has.
-  private var takesPasswords: Bool { users != nil || broker.gate.hasAccessRules }
+  /// Explains why a client that tries SASL cannot log in.
+  func absenceOfSASL(on session: KafkaSession) -> String {
+    "the listener \(session.listener.name) takes no passwords and no tokens: use "
+      + "security.protocol=\(session.security.protocolName), or another listener"
+  }
 
   var accounts: Accounts {
     Accounts(
@@ -22,13 +24,8 @@ extension KafkaHandlers {
       gate: broker.gate)
   }
 
-  /// Whether the client has shown as much as this node asks for.
-  func knows(_ session: KafkaSession) -> Bool {
-    session.principal != nil || admitsAnybody
-  }
-
-  /// Whether clients need neither a login nor a certificate. From any thread.
-  var admitsAnybody: Bool { !broker.gate.hasAccessRules && users == nil }
+  /// Whether the client has shown as much as its listener asks for.
+  func knows(_ session: KafkaSession) -> Bool { session.security.admitsAnybody || session.principal != nil }
 
   /// Throws if the user that the client logged in as has been removed.
   func checkLogin(of session: KafkaSession) throws(Refusal) {
@@ -45,7 +42,7 @@ extension KafkaHandlers {
     try checkLogin(of: session)
     switch (api, session.exchange) {
     case (.apiVersions, _), (.saslHandshake, nil), (.saslAuthenticate, _?): return
-    case (.saslAuthenticate, nil) where mechanisms.isEmpty: return
+    case (.saslAuthenticate, nil) where !session.security.usesSASL: return
     case (.saslAuthenticate, nil), (_, _?):
       throw Refusal(reason: "\(api.name) is not allowed at this stage of a login", label: "login")
     default:
@@ -58,10 +55,11 @@ extension KafkaHandlers {
         throw Refusal(reason: reason, label: "login")
       }
       if knows(session) { return }
-      throw Refusal(reason: "\(api.name) needs a login by SASL, or a certificate that names its owner", label: "login")
+      let logins = session.security.logins.map { $0 == .certificate ? "a certificate that names its owner" : "a \($0)" }
+      throw Refusal(
+        reason:
+          "\(api.name) needs a login on the listener \(session.listener.name): \(logins.joined(separator: " or "))",
+        label: "login")
     }
   }
-
-  /// Kafka's name for the security of the port.
-  var listenerName: String { (mechanisms.isEmpty ? "" : "SASL_") + (broker.gate.hasAccessRules ? "SSL" : "PLAINTEXT") }
 }

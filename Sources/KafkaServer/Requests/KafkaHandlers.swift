@@ -24,21 +24,20 @@ package final class KafkaHandlers: Sendable {
     package var retention: RetentionPolicy
     /// The users that may log in with a password; nil: there are none.
     package var usersFile: String?
-    /// Where clients of the external port reach each member, as a ``ClientAddressBook``.
-    package var addressesFile: String?
+    package var listeners: [KafkaListener]
     /// Whether consumers without a rack are sent to followers; nil: when the leader is busy.
     package var followerReads: Bool?
     /// A leader whose consumers get less in two seconds is not busy. Only simulations lower it.
     package var busyBytes = 1 << 20
 
     package init(
-      electionTimeout: Duration, retention: RetentionPolicy, usersFile: String? = nil, addressesFile: String? = nil,
+      electionTimeout: Duration, retention: RetentionPolicy, listeners: [KafkaListener], usersFile: String? = nil,
       followerReads: Bool? = nil
     ) {
       self.electionTimeout = electionTimeout
       self.retention = retention
       self.usersFile = usersFile
-      self.addressesFile = addressesFile
+      self.listeners = listeners
       self.followerReads = followerReads
     }
   }
@@ -70,8 +69,9 @@ package final class KafkaHandlers: Sendable {
   let passwordChecks: NIOLoopBound<PasswordChecks>
   /// nil: nobody can log in with a token.
   let tokens: TokenVerifier?
-  /// The member addresses that clients of the external port are given.
-  package let externalAddresses: EditedFile<ClientAddressBook>?
+  package let listeners: [ServedListener]
+  let listenerMetrics: NIOLoopBound<ListenerMetrics>
+  let listenerReview: NIOLoopBound<ListenerReview>
   let broker: Broker
   let environment: any NodeEnvironment
   let metrics = KafkaMetrics()
@@ -80,7 +80,6 @@ package final class KafkaHandlers: Sendable {
   private let tracer: SpanTracer?
   private let logger: Logger
   private let throttle = Mutex(LogThrottle())
-  private let addressProblem = Mutex<String?>(nil)
   private let missingTopics = Mutex(MissingTopicReports())
 
   /// Call it on the node's event loop.
@@ -107,7 +106,10 @@ package final class KafkaHandlers: Sendable {
     retention = settings.retention
     followerReads = settings.followerReads
     users = settings.usersFile.map(PasswordUsers.file)
-    externalAddresses = settings.addressesFile.map { ClientAddresses(path: $0, ownHost: "").file }
+    listeners = settings.listeners.map { ServedListener($0) }
+    listenerMetrics = NIOLoopBound(ListenerMetrics(settings.listeners), eventLoop: environment.eventLoop)
+    listenerReview = NIOLoopBound(
+      ListenerReview(listeners, addresses: addresses, broker: broker, logger: logger), eventLoop: environment.eventLoop)
     passwordChecks = NIOLoopBound(PasswordChecks(environment), eventLoop: environment.eventLoop)
     self.tokens = tokens
     self.tracer = tracer
@@ -222,27 +224,11 @@ package final class KafkaHandlers: Sendable {
       ])
   }
 
-  /// Whether clients of the external port reach all members at one address. Only the leader serves them then.
-  var hasOneAddress: Bool { externalAddresses?.contents.sharedAddress != nil }
-
-  /// Logs each new problem of the external addresses. The file and the members change independently of each other.
-  func reviewExternalAddresses() {
-    guard let book = externalAddresses?.contents else { return }
-    let problem = book.problem(forMembers: broker.cluster.nodeStatus.configuration?.members.map(\.peer.id.name) ?? [])
-    guard addressProblem.withLock({ exchange(&$0, with: problem) }) != problem, let problem else { return }
-    logger.warning(
-      "clients of Kafka's external port cannot reach every member",
-      metadata: [
-        "why": "\(problem)",
-        "what_to_do": "in --kafka-addresses-file, give each member its own address, or all the same",
-      ])
-  }
+  package func listener(named name: String) -> ServedListener? { listeners.first { $0.name == name } }
 
   /// The members as of now, where the caller reaches them.
   func cluster(for call: KafkaCall) -> KafkaCluster {
-    let outside = call.session.isExternal ? externalAddresses?.contents : nil
-    let cluster = addresses.cluster(broker.cluster.nodeStatus, outside: outside)
-    return outside?.sharedAddress.map(cluster.asOneBroker) ?? cluster
+    addresses.cluster(broker.cluster.nodeStatus, on: call.session.listener)
   }
 
   /// A partition that the caller may use in that way.

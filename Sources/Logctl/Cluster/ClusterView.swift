@@ -35,6 +35,8 @@ struct ClusterView {
   let hold: RetentionReport.Hold?
   /// Each in a sentence.
   let problems: [String]
+  /// Risks that somebody has chosen, each in a sentence.
+  let warnings: [String]
   /// It has a leader, and that has a quorum.
   let isWorking: Bool
 
@@ -52,6 +54,7 @@ struct ClusterView {
     self.rows =
       (best?.members ?? []).map { Self.row($0, best: best, reports: reports) } + strangers.map(Self.row(stranger:))
     let reported = ClusterProblems(best: best, reports: reports)
+    self.warnings = ListenerReports(members: best?.members ?? [], reports: reports).warnings
     self.hold = reported.retention?.holdInForce
     let problems = reported.list(now: Int64(Date.now.timeIntervalSince1970)) { Self.absence(of: $0, answers) }
     self.problems =
@@ -130,7 +133,8 @@ extension ClusterView {
   /// A table, the leader marked by a star, and what is wrong below it.
   var text: String {
     let header = [" ", "NAME", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "LAG", "ADDRESS"]
-    let notes = [self.shownVersion.map { "version \($0)\n" }, self.hold.map { "\($0.sentence)\n" }].compactMap(\.self)
+    let facts = [self.shownVersion.map { "version \($0)" }, self.hold?.sentence].compactMap(\.self)
+    let notes = (facts + self.warnings).map { "\($0)\n" }
     let table = TextTable.text([header] + self.rows.map(\.cells)) + (notes.isEmpty ? "" : "\n" + notes.joined())
     guard !self.problems.isEmpty else { return table }
     return table + "\n" + self.problems.map { "! \($0)\n" }.joined()
@@ -143,7 +147,8 @@ extension ClusterView {
     JSONCluster(
       clusterID: self.clusterID, clusterVersion: self.shownVersion, leader: self.leader, term: self.term,
       working: self.isWorking, hold: self.hold.map(JSONHold.init),
-      members: self.rows.map(JSONMember.init), problems: self.problems)
+      members: self.rows.map(JSONMember.init), problems: self.problems,
+      warnings: self.warnings.isEmpty ? nil : self.warnings)
   }
 }
 
@@ -167,6 +172,7 @@ struct JSONCluster: Encodable, Sendable {
   let hold: JSONHold?
   let members: [JSONMember]
   let problems: [String]
+  let warnings: [String]?
 
   private enum CodingKeys: String, CodingKey {
     case clusterID = "cluster_id"
@@ -177,6 +183,7 @@ struct JSONCluster: Encodable, Sendable {
     case hold
     case members
     case problems
+    case warnings
   }
 }
 

@@ -131,7 +131,7 @@ struct Agent {
 
   /// Says that the node serves, once all its listeners do.
   private func announce(board: ListenerBoard, health: NodeHealth) async {
-    let listeners = ListenerBoard.Listener.allCases.filter { $0 != .kafka || configuration.kafkaPort != nil }
+    let listeners = ListenerBoard.Listener.allCases.filter { $0 != .kafka || !configuration.kafkaListeners.isEmpty }
       .filter { $0 != .registry || configuration.registryPort != nil }
     guard let addresses = await board.addresses(of: listeners), let rpc = addresses[.rpc], let http = addresses[.http],
       let ops = addresses[.ops], let gossip = addresses[.gossip]

@@ -1,5 +1,6 @@
 import Basics
 import HTTPAPI
+import KafkaServer
 import Transport
 
 /// The commands to try next, for a person who has started a node in a terminal.
@@ -8,7 +9,7 @@ struct Banner {
   let rpc: HostPort
   let http: HostPort
   let ops: HostPort
-  /// nil: the node has no port for Kafka's clients.
+  /// The address of the first listener for Kafka's clients, if there is any.
   let kafka: HostPort?
 
   var text: String {
@@ -29,9 +30,9 @@ struct Banner {
 
   private var kafkaLines: [String] {
     guard let kafka else { return ["Kafka:   off; set --kafka-port, usually to \(KafkaSettings.usualPort)"] }
-    let kcat =
-      "kcat -b \(kafka)"
-      + tlsFlags("-X security.protocol=ssl -X ssl.ca.location=", "-X ssl.certificate.location=", "-X ssl.key.location=")
+    let ssl = tlsFlags(
+      "-X security.protocol=ssl -X ssl.ca.location=", "-X ssl.certificate.location=", "-X ssl.key.location=")
+    let kcat = "kcat -b \(kafka)" + (configuration.kafkaListeners.first?.security.usesTLS == true ? ssl : "")
     let create = configuration.kafka.partitionsOfNewTopics == nil ? ["logctl topics create orders \(logctlFlags)"] : []
     return ["Kafka:   bootstrap.servers=\(kafka)"]
       + (create + ["echo hello | \(kcat) -P -t orders", "\(kcat) -C -t orders"]).map { "         " + $0 }

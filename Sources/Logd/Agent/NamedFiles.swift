@@ -23,7 +23,9 @@ struct NamedFiles {
         let addresses = ClientAddresses(path: path, ownHost: configuration.nodeName)
         if case .failed(let error, _) = addresses.reload() { throw error }
       }
-      if let path = configuration.kafka.addressesFile { try check(ClientAddresses(path: path, ownHost: "").file) }
+      for case .file(let path) in configuration.kafkaListeners.map(\.addresses) {
+        try check(ClientAddresses(path: path, ownHost: "").file)
+      }
       try check(configuration.kafka.racksFile.map(MemberRacks.file))
       if let path = configuration.kafka.usersFile { try check(PasswordUsers.file(at: path)) }
       if let path = configuration.limitsFile { try check(UsageLimiter(path: path).file) }

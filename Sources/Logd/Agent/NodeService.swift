@@ -79,9 +79,7 @@ struct NodeService: Service {
     }.get()
     defer { for task in periodicTasks { task.cancel() } }
 
-    let addresses = ClientAddresses(
-      path: configuration.clientAddressesFile,
-      ownHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host)
+    let addresses = ClientAddresses(path: configuration.clientAddressesFile, ownHost: configuration.advertisedHost)
     let limiter = configuration.limitsFile.map { UsageLimiter(path: $0) }
     let broker = try await makeBroker(replica, security, addresses, limiter, on: threads)
     let forwarding = try await loop.submit {
@@ -91,7 +89,7 @@ struct NodeService: Service {
     }.get()
     let racks = configuration.kafka.racksFile.map(MemberRacks.file)
     let kafkaAddresses = KafkaAddresses(awaitsGossip: true) { racks?.contents.members ?? [:] }
-    let kafka = try await makeKafkaListener(broker, security, forwarding, addresses: kafkaAddresses, on: threads)
+    let kafka = try await makeKafkaPorts(broker, security, forwarding, addresses: kafkaAddresses, on: threads)
     let files = reloaders(addresses, limiter, kafka.handlers, racks, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
     let mounted = try await readers.runIfActive {
@@ -242,17 +240,20 @@ struct NodeService: Service {
       }
     }
     let addressFailures = "proglog_client_addresses_failed_reloads_total"
-    return [
-      reloader(addresses.file, "clients' addresses", addressFailures) { ["members": "\($0.memberCount)"] },
-      reloader(kafka.externalAddresses, "Kafka clients' addresses", addressFailures) {
-        ["members": "\($0.memberCount)"]
-      },
-      reloader(racks, "racks", addressFailures) { ["members": "\($0.members.count)"] },
-      reloader(kafka.users, "users", "proglog_kafka_users_failed_reloads_total") { ["users": "\($0.users.count)"] },
-      reloader(limiter?.file, "limits", "proglog_limits_failed_reloads_total") {
-        ["users": "\($0.users.count)", "topics": "\($0.topics.count)"]
-      },
-    ].compactMap(\.self)
+    let ofListeners = kafka.listeners.compactMap { listener in
+      reloader(listener.addressBook, "Kafka clients' addresses", addressFailures) {
+        ["listener": "\(listener.name)", "members": "\($0.memberCount)"]
+      }
+    }
+    return ofListeners
+      + [
+        reloader(addresses.file, "clients' addresses", addressFailures) { ["members": "\($0.memberCount)"] },
+        reloader(racks, "racks", addressFailures) { ["members": "\($0.members.count)"] },
+        reloader(kafka.users, "users", "proglog_kafka_users_failed_reloads_total") { ["users": "\($0.users.count)"] },
+        reloader(limiter?.file, "limits", "proglog_limits_failed_reloads_total") {
+          ["users": "\($0.users.count)", "topics": "\($0.topics.count)"]
+        },
+      ].compactMap(\.self)
   }
 
   private func makeHTTPListener(
@@ -285,10 +286,10 @@ struct NodeService: Service {
     ) { [board] in board.post(.http, $0) }
   }
 
-  private func makeKafkaListener(
+  private func makeKafkaPorts(
     _ broker: Broker, _ security: NodeSecurity?, _ forwarding: ForwardingService, addresses: KafkaAddresses,
     on threads: NodeThreads
-  ) async throws -> KafkaListener {
+  ) async throws -> KafkaPorts {
     let (settings, eventLoop) = (configuration.kafka, broker.environment.eventLoop)
     if settings.usersFile != nil, security == nil {
       logger.warning(
@@ -300,19 +301,18 @@ struct NodeService: Service {
         broker: broker, addresses: addresses,
         settings: KafkaHandlers.Settings(
           electionTimeout: configuration.electionTimeout, retention: configuration.retention,
-          usersFile: settings.usersFile, addressesFile: settings.addressesFile, followerReads: settings.followerReads),
+          listeners: configuration.kafkaListeners, usersFile: settings.usersFile, followerReads: settings.followerReads),
         forwarder: AdminKafkaForwarder(
           security: configuration.clientSecurity, connections: memberConnections,
           maximumCalls: keeper.budget.forwardedCalls, eventLoop: eventLoop,
           logger: logger),
         tokens: security?.tokens, tracer: tracer, logger: logger)
     }.get()
-    return KafkaListener(
+    return KafkaPorts(
       handlers: handlers,
-      settings: KafkaListener.Settings(
-        host: configuration.bindAddress.host, port: configuration.kafkaPort, isDefaultPort: settings.port == nil,
-        externalPort: settings.externalPort, advertised: settings.advertised,
-        advertisedHost: (configuration.advertiseRPCAddress ?? configuration.bindAddress).host, rack: settings.rack,
+      settings: KafkaPorts.Settings(
+        host: configuration.bindAddress.host, advertisedHost: configuration.advertisedHost,
+        usualSecurity: configuration.usualKafkaSecurity, rack: settings.rack,
         shutdownTimeout: configuration.shutdownTimeout,
         listensOnIPv6Loopback: configuration.isDevelopment && configuration.bindAddress.host == "127.0.0.1"),
       tls: security?.tls, ioLoops: threads.ioLoops, keeper: keeper, scheduler: threads.scheduler,

@@ -26,11 +26,8 @@ enum PortCheck {
         throw ListenError(what: what, address: address, setting: setting, code: code)
       }
     }
-    guard configuration.kafkaPort != nil else { return }
-    for (port, flag) in [
-      (configuration.kafka.port, "--kafka-port"), (configuration.kafka.externalPort, "--kafka-external-port"),
-    ] {
-      if let (address, code) = failure(port) {
+    for listener in configuration.kafkaListeners {
+      if let flag = listener.portFlag, let (address, code) = failure(listener.port) {
         throw KafkaListenError(address: address, reason: String(cString: strerror(code)), flag: flag)
       }
     }

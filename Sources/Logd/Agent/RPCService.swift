@@ -133,10 +133,11 @@ struct RPCService: Service {
     let service = LogService(
       catalog: broker.catalog, appender: broker.appender, gate: broker.gate,
       servers: { replica.nodeStatus.servers }, pacer: scheduler, tracer: tracer)
+    let listeners = configuration.kafkaListeners.map { (ListenerReports.key(of: $0.name), "\($0.security)") }
     let admin = AdminService(
       control: replica, gate: broker.gate, queues: broker.queues,
       fingerprints: { [security] in security?.tls.fingerprints },
-      fileVersions: { [mounted] in mounted.status })
+      moreSettings: { [mounted] in mounted.status.merging(listeners) { $1 } })
     let health = HealthService(
       statuses: Dictionary(uniqueKeysWithValues: ([""] + Self.serviceNames).map { ($0, .serving) }))
     guard let descriptors = Base64.decode(FileDescriptors.base64) else {

@@ -28,6 +28,7 @@ struct KafkaSettings: Hashable, Sendable {
   /// The certificate that the external port presents instead of the server's.
   var externalCertificateFile: String?
   var externalKeyFile: String?
+  var listeners: [ListenerSetting] = []
 }
 
 extension SettingType<String> {

@@ -176,7 +176,14 @@ extension NodeConfiguration {
         origin: settings.origin(of: .kafkaAdvertise), problem: "clients cannot connect to port 0",
         allowed: "write the port at which they reach this node")
     }
-    if kafkaPort == nil, kafka != KafkaSettings(), kafka != KafkaSettings(followerReads: false) {
+    try checkListeners(origin: settings.origin(of: .kafkaListener))
+    if kafkaPort == nil, kafka.advertised != nil, !kafka.listeners.isEmpty {
+      throw ConfigurationError(
+        origin: settings.origin(of: .kafkaAdvertise), problem: "this is the address of --kafka-port, which is not set",
+        allowed: "set that too, or use advertise=HOST:PORT in --\(SettingKey.kafkaListener.rawValue)")
+    }
+    if kafkaPort == nil, kafka.listeners.isEmpty, kafka != KafkaSettings(), kafka != KafkaSettings(followerReads: false)
+    {
       throw ConfigurationError(
         origin: settings.origin(
           of: .kafkaAdvertise, .kafkaExternalPort, .kafkaRack, .kafkaAutoCreate, .kafkaUsersFile, .kafkaFollowerReads),
@@ -196,15 +203,17 @@ extension NodeConfiguration {
   }
 
   private func checkPorts(_ settings: RawSettings) throws(ConfigurationError) {
-    let ports: [(SettingKey, Int)] = [
+    let single: [(key: SettingKey, port: Int)] = [
       (.bindAddress, bindAddress.port), (.rpcPort, rpcPort), (.httpPort, httpPort), (.opsPort, opsPort),
       (.kafkaPort, kafkaPort ?? 0), (.kafkaExternalPort, kafka.externalPort ?? 0), (.registryPort, registryPort ?? 0),
     ]
-    for (i, (key, port)) in ports.enumerated() where port != 0 {
-      if let (other, _) = ports[..<i].first(where: { $0.1 == port }) {
+    let ports: [(key: SettingKey, name: String, port: Int)] =
+      single.map { ($0.key, $0.key.rawValue, $0.port) }
+      + kafka.listeners.map { (.kafkaListener, "listener \($0.name)", $0.port) }
+    for (i, (key, name, port)) in ports.enumerated() where port != 0 {
+      if let other = ports[..<i].first(where: { $0.port == port }) {
         throw ConfigurationError(
-          origin: settings.origin(of: key, other),
-          problem: "\(key.rawValue) and \(other.rawValue) both ask for port \(port)",
+          origin: settings.origin(of: key, other.key), problem: "\(name) and \(other.name) both ask for port \(port)",
           allowed: "give each its own port, or 0 for any free one")
       }
     }
@@ -232,7 +241,7 @@ extension String {
   /// As a scalar on one line; plain where YAML cannot take it for anything else.
   fileprivate var asYAML: String {
     let isPlain =
-      utf8.allSatisfy { NodeName.isAllowed($0) || "/:,".utf8.contains($0) } && last != ":" && first != ","
+      utf8.allSatisfy { NodeName.isAllowed($0) || "/:,=+;".utf8.contains($0) } && last != ":" && first != ","
       && first != "-"
       && !["null", "~"].contains(lowercased())
     return isPlain ? self : "'\(split(separator: "'", omittingEmptySubsequences: false).joined(separator: "''"))'"

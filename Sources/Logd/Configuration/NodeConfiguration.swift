@@ -3,6 +3,7 @@ package import Broker
 package import CommitLog
 import ConfigFiles
 package import HTTPAPI
+import KafkaServer
 import LogFormat
 package import Logging
 import Raft
@@ -122,12 +123,6 @@ extension NodeConfiguration {
     return AccessFiles(model: accessModelFile, policy: accessPolicyFile)
   }
 
-  /// Where Kafka's clients connect; nil: nowhere. An upgrade opens no port on the network, and takes none from another listener.
-  var kafkaPort: Int? {
-    let isUsualPortFree = ![bindAddress.port, rpcPort, httpPort, opsPort].contains(KafkaSettings.usualPort)
-    return kafka.port ?? (bindAddress.isLoopback && isUsualPortFree ? KafkaSettings.usualPort : nil)
-  }
-
   package var retention: RetentionPolicy {
     RetentionPolicy(
       maximumBytes: retentionBytes == 0 ? nil : UInt64(retentionBytes),
@@ -166,7 +161,8 @@ extension NodeConfiguration {
 
   /// The port of the schema registry with `--dev`, if no other listener wants it.
   var developmentRegistryPort: Int? {
-    let isFree = ![bindAddress.port, rpcPort, httpPort, opsPort, kafkaPort].contains(Self.usualRegistryPort)
+    let used = [bindAddress.port, rpcPort, httpPort, opsPort] + kafkaListeners.map(\.port)
+    let isFree = !used.contains(Self.usualRegistryPort)
     return isDevelopment && isFree && ClusterVersion.enabled.has(.schemas) ? Self.usualRegistryPort : nil
   }
 }

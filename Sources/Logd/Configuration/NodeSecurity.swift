@@ -3,6 +3,7 @@ import BearerTokens
 package import Broker
 import Certificates
 import ConfigFiles
+import KafkaServer
 import Logging
 package import Transport
 
@@ -25,8 +26,10 @@ package struct NodeSecurity: Sendable {
   static func load(_ configuration: NodeConfiguration, logger: Logger) async throws -> NodeSecurity? {
     guard let server = configuration.serverTLS, let peer = configuration.peerTLS else { return nil }
     var tls = try await NodeTLS(server: server, peer: peer, reports: HandshakeReports(logger: logger))
-    if let certificate = configuration.kafka.externalCertificateFile, let key = configuration.kafka.externalKeyFile {
-      tls.externalKafka = await ExternalKafkaTLS(certificate: certificate, key: key, server: tls.server, logger: logger)
+    for listener in configuration.kafkaListeners {
+      guard let files = listener.certificate else { continue }
+      tls.listeners[listener.name] = await ListenerTLS(
+        listener: listener.name, certificate: files.chain, key: files.key, server: tls.server, logger: logger)
     }
     let policy = try configuration.access.map {
       try ReloadablePolicy(PolicyFiles(modelPath: $0.model, policyPath: $0.policy))

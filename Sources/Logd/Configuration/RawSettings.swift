@@ -155,13 +155,13 @@ extension RawSettings {
     _ node: Node, of key: SettingKey, _ origin: String
   ) throws(ConfigurationError) -> String {
     if let scalar = node.scalar { return scalar.string }
-    let isList = key.setting.shape == .list
+    let separator = key.setting.shape.separator
     let texts = node.sequence?.compactMap { $0.scalar?.string }
-    guard isList, let texts, texts.count == node.sequence?.count else {
+    guard let separator, let texts, texts.count == node.sequence?.count else {
       throw ConfigurationError(
         origin: "\(origin) (\(key.rawValue))", problem: "the value is a list or a mapping",
-        allowed: isList ? "write one value, or a list of them" : "write a single value")
+        allowed: separator == nil ? "write a single value" : "write one value, or a list of them")
     }
-    return texts.joined(separator: ",")
+    return texts.joined(separator: separator)
   }
 }

@@ -11,9 +11,9 @@ struct SettingFlags: ParsableArguments, CustomReflectable {
     let container = try decoder.container(keyedBy: SettingKey.self)
     var flags: [SettingKey: String] = [:]
     for key in SettingKey.allCases {
-      if key.setting.shape == .list {
+      if let separator = key.setting.shape.separator {
         let texts = try container.decode(Option<[String]>.self, forKey: key).wrappedValue
-        if !texts.isEmpty { flags[key] = texts.joined(separator: ",") }
+        if !texts.isEmpty { flags[key] = texts.joined(separator: separator) }
       } else {
         flags[key] = try container.decode(Option<String?>.self, forKey: key).wrappedValue
       }
@@ -35,7 +35,7 @@ struct SettingFlags: ParsableArguments, CustomReflectable {
     case .value: Option<String?>(name: name, help: help)
     case .path: Option<String?>(name: name, help: help, completion: .file())
     case .toggle: Option<String?>(name: name, defaultAsFlag: "true", parsing: .next, help: help)
-    case .list: Option<[String]>(wrappedValue: [], name: name, help: help)
+    case .list, .records: Option<[String]>(wrappedValue: [], name: name, help: help)
     }
   }
 }

@@ -162,6 +162,14 @@ extension SettingKey {
     case .kafkaAdvertise:
       Setting(
         .address, \.kafka.advertised, default: "the host of the gRPC API", "Where Kafka's clients reach this node.")
+    case .kafkaListener:
+      Setting(
+        .listeners, \.kafka.listeners,
+        """
+        A port for Kafka's clients with its own security; may be given more than once. Fields: name, port, tls (true or \
+        false), login (certificate, password, token or none, joined by +), cert-file, key-file, and one of advertise, \
+        one-address and addresses-file. See docs/operating/listeners.md.
+        """)
     case .registryPort:
       Setting(.port, \.registryPort, "Port of the schema registry, usually 8081. It needs cluster version 5.")
     case .kafkaExternalPort:

@@ -80,6 +80,7 @@ package enum SettingKey: String, CaseIterable, Sendable {
   case reader
   case registryPort = "registry-port"
   case offsetsRetention = "offsets-retention"
+  case kafkaListener = "kafka-listener"
 
   package static let environmentPrefix = "LOGD_"
 

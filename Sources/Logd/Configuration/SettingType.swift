@@ -242,6 +242,11 @@ enum SettingShape {
   case toggle
   /// With commas, as a list of YAML, or by several flags.
   case list
+  /// The same for values that have commas themselves. Semicolons stand between them.
+  case records
+
+  /// This stands between the values in one text. It is nil for a setting with one value.
+  var separator: String? { self == .list ? "," : self == .records ? ";" : nil }
 }
 
 extension SettingType {
@@ -256,7 +261,7 @@ extension SettingType {
       throw UnusableValue(
         "the value contains a line break or control character, or a blank at an end", allowed: "delete it")
     }
-    guard !trimmed.isEmpty || shape == .list else {
+    guard !trimmed.isEmpty || shape.separator != nil else {
       throw UnusableValue("the value is empty", allowed: "set one, or omit the setting")
     }
     return try parse(trimmed)

@@ -98,6 +98,11 @@ struct MembershipService: Service {
     for extra in [more.merging(SettingsComparison.tag(settings)) { $1 }, more] {
       do { return try await gossip.update(tags: tags.merging(extra) { own, _ in own }) } catch is TagsTooLong {}
     }
+    if !more.isEmpty {
+      logger.warning(
+        "this node's Kafka addresses do not fit into gossip: other members assume its gRPC host and their own ports",
+        metadata: ["what_to_do": "if those are wrong, use shorter names, or give the listeners an addresses-file"])
+    }
     try await gossip.update(tags: tags)
   }
 

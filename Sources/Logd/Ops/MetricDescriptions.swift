@@ -105,6 +105,9 @@ enum MetricDescriptions {
     .init("proglog_kafka_request_duration_seconds", "Time until a request of a Kafka client is answered, by API."),
     .init("proglog_kafka_read_ahead_hits_total", "Reads of the disk for a Fetch that had begun before it came."),
     .init("proglog_kafka_connections", "Open connections of Kafka's clients."),
+    .init("proglog_kafka_listener_connections", "Open connections that this node serves, by listener and login."),
+    .init("proglog_kafka_listener_logins_total", "Connections that this node has served, by listener and login."),
+    .init("proglog_kafka_listener_incomplete", "1 while the clients of a listener cannot reach every member."),
     .init(
       "proglog_kafka_refusals_total", "Connections, logins and transactions of Kafka's clients refused, by reason."),
     .init("proglog_kafka_users_failed_reloads_total", "Times the file of users and passwords could not be used."),

@@ -23,7 +23,7 @@ struct MountedFiles: Sendable {
     _ limiter: UsageLimiter?, _ kafka: KafkaHandlers, racks: EditedFile<MemberRacks>?
   ) {
     add(addresses.file, as: .addresses)
-    add(kafka.externalAddresses, as: .kafkaAddresses)
+    add(kafka.listener(named: KafkaListener.externalName)?.addressBook, as: .kafkaAddresses)
     add(racks, as: .racks)
     add(kafka.users, as: .passwords)
     add(limiter?.file, as: .limits)
@@ -34,7 +34,10 @@ struct MountedFiles: Sendable {
     }
     watch(configuration.serverTLS?.certificate)
     watch(configuration.peerTLS?.certificate)
-    watch(configuration.kafka.externalCertificateFile)
+    for listener in kafka.listeners {
+      watch(listener.settings.certificate?.chain)
+      watch(listener.addressBook?.path)
+    }
   }
 
   var isEmpty: Bool { links.isEmpty }

@@ -40,7 +40,7 @@ struct SecurityReloader {
       if case .replaced(let contexts) = outcome { sets[index].metrics.record(contexts.material.expiry) }
       report(outcome, sets[index].use, trigger)
     }
-    await security.tls.externalKafka?.reload(trigger)
+    for listener in security.tls.listeners.values { await listener.reload(trigger) }
     // Before the rules, so that a revoked certificate never has those of a new user of the same name.
     await validCertificates?.reloadIfChanged(trigger)
     await reloadRules(trigger)

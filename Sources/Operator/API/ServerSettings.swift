@@ -26,7 +26,7 @@ enum ServerSettings {
   /// The settings that follow from how the operator forms a cluster, and from each pod's name and place.
   static let fixed: Set = [
     "data-dir", "node-name", "bind-addr", "rpc-port", "http-port", "ops-port", "kafka-port", "advertise-rpc-addr",
-    "advertise-gossip-addr", "kafka-advertise", "kafka-rack", "kafka-racks-file", "bootstrap", "dev",
+    "advertise-gossip-addr", "kafka-advertise", "kafka-listener", "kafka-rack", "kafka-racks-file", "bootstrap", "dev",
     "start-join-addrs", "membership", "log-format",
   ]
 

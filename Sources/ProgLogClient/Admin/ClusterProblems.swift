@@ -65,7 +65,8 @@ package struct ClusterProblems {
     problems += self.ofEachNode(.archive) { $0.remote?.problem }
     problems += self.ofEachNode(.other) { $0.clockProblem }
     let settings = SettingDifferences(members: self.members, reports: self.reports)
-    return problems + settings.list.map { ClusterProblem(.transition, $0) }
+    let listeners = ListenerReports(members: self.members, reports: self.reports)
+    return problems + (settings.list + listeners.gaps).map { ClusterProblem(.transition, $0) }
   }
 
   private func ofEachNode(_ kind: ClusterProblem.Kind, _ problem: (NodeReport) -> String?) -> [ClusterProblem] {

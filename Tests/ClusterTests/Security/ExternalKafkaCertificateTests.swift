@@ -52,7 +52,7 @@ struct ExternalKafkaCertificateTests {
       return report.settings["kafka-external-certificate"]
     }
 
-    let fallback = "Kafka's external port presents the node's own certificate"
+    let fallback = "a Kafka listener presents the node's own certificate"
     #expect(LogdProcess.logLine(fallback, in: node.child.errors)?["error"]?.contains(chain) == true)
     #expect(try await connects(outside, trusting: ours, as: client))
     #expect(try await reported() == "missing")

@@ -83,6 +83,27 @@ import Testing
     #expect(try rights(of: "writer", denials) == [])
   }
 
+  @Test(arguments: [false, true])
+  func `The wildcards that admit anonymous clients are named, and no other rules`(hasPatterns: Bool) throws {
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    let files = PolicyFiles(modelPath: directory.file("model.conf"), policyPath: directory.file("policy.csv"))
+    let model = hasPatterns ? Self.model.replacing("r.sub == p.sub", with: "keyMatch(r.sub, p.sub)") : Self.model
+    try model.write(toFile: files.modelPath, atomically: true, encoding: .utf8)
+    try "p, ANONYMOUS, a, consume\np, *, b, produce\np, team-*, c, consume\n"
+      .write(toFile: files.policyPath, atomically: true, encoding: .utf8)
+    let gate = Gate(access: AccessControl(policy: try ReloadablePolicy(files), subject: .commonName, logger: .silent))
+    let acls = [
+      Self.acl(.allow, .read, on: .topic, "d"), Self.acl(.deny, .read, on: .topic, "e"),
+      Self.acl(.allow, .read, on: .topic, "f", for: "ANONYMOUS"),
+    ]
+    var table = AccessTable()
+    table.apply(AccessChanges(acls.map { .addACL($0) }))
+    gate.publish(table)
+    let ofFile = hasPatterns ? ["the model", "allowed by line 2 of the policy file"] : []
+    #expect(gate.wildcardsAdmittingAnonymous.map { String($0.prefix { $0 != "," }) } == ofFile + ["ACL: \(acls[0])"])
+  }
+
   @Test func `A line for everybody makes nobody a super user`() throws {
     let model = Self.model.replacing("r.sub == p.sub", with: "keyMatch(r.sub, p.sub)")
     let policy = try AccessPolicy(

@@ -17,7 +17,7 @@ extension KafkaHandlers {
       var quorum = DescribeQuorumRequest.PartitionResult()
       if unconfirmed == nil, status.raft.role.role == .leader {
         // The quorum has all members, also for a client that sees one broker.
-        quorum = addresses.cluster(status, outside: nil).quorum(status)
+        quorum = KafkaCluster(status, addresses: [:]).quorum(status)
       } else {
         quorum.refuse(KafkaFailure(.notLeaderOrFollower, "only the leader knows how far the members are"))
       }
@@ -33,7 +33,9 @@ extension KafkaHandlers {
       let hasQuorum = response.topics.contains { $0.partitions.contains { $0.error != .unknownTopicOrPartition } }
       response.nodes = (hasQuorum || !isStrict ? cluster.brokers : []).map { broker in
         var (node, listener) = (DescribeQuorumRequest.Node(), DescribeQuorumRequest.Listener())
-        (listener.name, listener.host, listener.port) = (listenerName, broker.host, UInt16(clamping: broker.port))
+        listener.name = call.session.security.protocolName
+        listener.host = broker.host
+        listener.port = UInt16(clamping: broker.port)
         (node.id, node.listeners) = (broker.id, [listener])
         return node
       }

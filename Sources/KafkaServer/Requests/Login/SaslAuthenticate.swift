@@ -15,7 +15,7 @@ extension KafkaHandlers {
         SaslAuthenticateRequest.self,
         .with {
           $0.error = .illegalSaslState
-          $0.message = "this node takes no logins: it has no --kafka-users-file and no --token-issuer"
+          $0.message = absenceOfSASL(on: call.session)
         })
     }
     perform(step, call)

@@ -6,7 +6,7 @@ import ReplicatedState
 
 extension KafkaHandlers {
   func beginLogin(_ request: SaslHandshakeRequest, _ call: KafkaCall) {
-    let offered = mechanisms
+    let offered = mechanisms(of: call.session)
     var response = SaslHandshakeRequest.Response()
     response.mechanisms = offered.map { Text($0.rawValue) }
     if let mechanism = offered.first(where: { $0.rawValue == request.mechanism }) {
@@ -17,7 +17,7 @@ extension KafkaHandlers {
       response.error = offered.isEmpty ? .illegalSaslState : .unsupportedSaslMechanism
       report(
         offered.isEmpty
-          ? "it wants to log in, but this node has no --kafka-users-file and no --token-issuer"
+          ? "it wants to log in, but \(absenceOfSASL(on: call.session))"
           : "SASL mechanism \(request.mechanism.prefix(40).debugDescription) is not supported", "login", call.address)
     }
     call.answer(SaslHandshakeRequest.self, response)

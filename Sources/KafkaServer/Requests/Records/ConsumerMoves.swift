@@ -54,7 +54,7 @@ final class ConsumerMoves {
   }
 
   /// Call it every ``checkInterval``.
-  func check(addresses: KafkaAddresses) {
+  func check() {
     // A new term fences every consumer, which then begins at the leader.
     if exchange(&term, with: broker.termAsLeader) != term {
       load = LeaderLoad(busyBytes: busyBytes)
@@ -73,7 +73,7 @@ final class ConsumerMoves {
     for recall in recalls { report(recall) }
     guard load.isBusy(at: now) || placement.isActive else { return }
     let status = broker.cluster.nodeStatus
-    for (member, number) in zip(status.configuration?.members ?? [], addresses.cluster(status, outside: nil).replicas)
+    for (member, number) in zip(status.configuration?.members ?? [], KafkaCluster(status, addresses: [:]).replicas)
     where member.peer != status.peer && now >= nextRollCalls[number] ?? now {
       callRoll(of: number, at: status.reached[member.peer] ?? member.address)
     }

@@ -84,7 +84,7 @@ extension KafkaHandlers {
 
   /// Clients of the one address see one replica. Monitors report an outage if `min.insync.replicas` is higher, even a topic's own.
   private func fitToListedBrokers(_ entries: [TopicConfigs.Entry], _ call: KafkaCall) -> [TopicConfigs.Entry] {
-    guard call.session.isExternal, hasOneAddress else { return entries }
+    guard call.session.listener.sharedAddress != nil else { return entries }
     return entries.map {
       $0.name == TopicConfig.Name.minimumInSync ? .init(name: $0.name, value: "1", source: $0.source) : $0
     }
@@ -104,7 +104,7 @@ extension KafkaHandlers {
     ]
     var entries = common.map { TopicConfigs.Entry(name: $0, value: $1) } + TopicConfigs.all(of: retention)
     if let broker = cluster.brokers.first(where: { $0.id == id }) {
-      let listener = "\(listenerName)://\(HostPort(host: broker.host, port: Int(broker.port)))"
+      let listener = "\(call.session.security.protocolName)://\(HostPort(host: broker.host, port: Int(broker.port)))"
       entries.append(.init(name: "advertised.listeners", value: listener, source: .cluster))
     }
     return fitToListedBrokers(entries, call)

@@ -87,9 +87,16 @@ final class Server {
     forwardingServer = NIOLoopBound(ForwardingServer(broker: broker, logger: logger), eventLoop: process.loop)
     forwardingServer.value.services[.grpc] = { [broker] in calls.serve($0, with: broker) }
     let addresses = KafkaAddresses()
-    addresses.listen(at: HostPort(host: Self.name(of: host), port: 9092), rack: nil)
+    let listener = KafkaListener(
+      name: KafkaListener.defaultName, port: 9092,
+      security: ListenerSecurity(
+        usesTLS: settings.checksAccess, logins: settings.checksAccess ? [.certificate, .password] : [.anonymous]))
+    addresses.listen(
+      at: [listener.name: HostPort(host: Self.name(of: host), port: listener.port)], rpcHost: Self.name(of: host),
+      rack: nil)
     addresses.update((0..<settings.nodes).map { (Self.name(of: $0), ["kafka": Self.kafkaAddress(of: $0)]) })
-    var kafka = KafkaHandlers.Settings(electionTimeout: settings.raft.electionTimeout, retention: settings.retention)
+    var kafka = KafkaHandlers.Settings(
+      electionTimeout: settings.raft.electionTimeout, retention: settings.retention, listeners: [listener])
     if settings.mishap == .busyLeader { kafka.busyBytes = Mishap.busyLeaderBytes }
     handlers = KafkaHandlers(
       broker: broker, addresses: addresses,
@@ -99,8 +106,10 @@ final class Server {
     connections.value.startChecks()
     timers = replica.startPeriodicTasks(retention: settings.retention(of: host), every: settings.retentionInterval)
     (self.process, self.log, self.replica, self.logger) = (process, log, replica, logger)
-    forwardingServer.value.acceptTunnel = { [weak self] tunnel in
-      guard self?.accept(tunnel, user: nil) == true else { throw ChannelError.ioOnClosedChannel }
+    forwardingServer.value.findTunnelEnd = { [weak self] _ in
+      { tunnel in
+        guard self?.accept(tunnel, user: nil) == true else { throw ChannelError.ioOnClosedChannel }
+      }
     }
   }
 
@@ -120,21 +129,25 @@ final class Server {
     if user != nil { staleRights?.userLoggedIn() }
     guard !isStopping else { return false }
     let lease = keeper.admit(channel, on: .kafka)
-    return (try? connections.value.accept(channel, lease: lease, scheduler: scheduler) { principal }) != nil
+    return
+      (try? connections.value.accept(channel, on: handlers.listeners[0], lease: lease, scheduler: scheduler) {
+        principal
+      }) != nil
   }
 
   /// Passes a client's connection on to the leader, or serves it if this node leads.
   func acceptAtFront(_ channel: any Channel) -> EventLoopFuture<Bool> {
     let lease = keeper.admit(channel, on: .kafka)
-    return callForwarder.value.tunnel(channel, lease: lease, keeper: keeper).assumeIsolated().map {
-      [self] isTunnelled in
-      if isTunnelled {
-        process.cover("a connection is tunnelled to the leader")
-        return true
-      }
-      lease.release()
-      return broker.takesWrites && channel.isActive && accept(channel, user: nil)
-    }.nonisolated()
+    return callForwarder.value.tunnel(channel, to: nil, lease: lease, keeper: keeper)
+      .assumeIsolated().map {
+        [self] isTunnelled in
+        if isTunnelled {
+          process.cover("a connection is tunnelled to the leader")
+          return true
+        }
+        lease.release()
+        return broker.takesWrites && channel.isActive && accept(channel, user: nil)
+      }.nonisolated()
   }
 
   /// Takes the connection over which another member forwards calls. Returns false if that has closed already.

@@ -3,28 +3,29 @@ import FoundationEssentials
 package import Logging
 import Synchronization
 
-/// A separate certificate for Kafka's external port, usually from a public authority. Clients' certificates are still verified
+/// A separate certificate for one Kafka listener, usually from a public authority. Clients' certificates are still verified
 /// against the authorities of the other client ports.
 ///
 /// The files may be missing, as before a certificate is first issued: the port then presents the node's own certificate.
-package final class ExternalKafkaTLS: Sendable {
-  private static let use = "kafka-external"
-
+package final class ListenerTLS: Sendable {
   private struct State {
     /// nil until the files were usable once.
     var files: ReloadableTLS?
     var current: TLSContexts?
     var wasAbsenceLogged = false
-    var metrics = ExpiryMetrics(use: ExternalKafkaTLS.use)
+    var metrics: ExpiryMetrics
   }
 
+  private let use: String
   private let server: ReloadableTLS
   private let sources: TLSSources
   private let logger: Logger
-  private let state = Mutex(State())
+  private let state: Mutex<State>
 
   /// - Parameter server: the TLS of the other client ports.
-  package init(certificate: String, key: String, server: ReloadableTLS, logger: Logger) async {
+  package init(listener: String, certificate: String, key: String, server: ReloadableTLS, logger: Logger) async {
+    use = "kafka-\(listener)"
+    state = Mutex(State(metrics: ExpiryMetrics(use: use)))
     self.server = server
     self.logger = logger
     sources = TLSSources(certificate: certificate, key: key, trust: server.sources.trust)
@@ -52,7 +53,7 @@ package final class ExternalKafkaTLS: Sendable {
       if let usable { state.metrics.record(usable.material.expiry) } else { state.metrics.recordAbsence() }
       return before
     }
-    var metadata: Logger.Metadata = ["use": "\(Self.use)"]
+    var metadata: Logger.Metadata = ["use": "\(use)"]
     metadata["error"] = failure.map { "\($0)" }
     if let material = usable?.material, material.fingerprint != previous?.material.fingerprint {
       metadata["valid_until"] = "\(material.expiry.leaf.formatted(.iso8601))"
@@ -61,7 +62,7 @@ package final class ExternalKafkaTLS: Sendable {
       logger.error("certificates not replaced: keeping the current ones", metadata: metadata)
     } else if usable == nil, !wasAbsenceLogged || trigger == .asked {
       metadata["what_to_do"] = "put a certificate into \(sources.certificate) and its key into \(sources.key)"
-      logger.error("Kafka's external port presents the node's own certificate", metadata: metadata)
+      logger.error("a Kafka listener presents the node's own certificate", metadata: metadata)
     }
   }
 }
