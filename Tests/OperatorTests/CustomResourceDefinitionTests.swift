@@ -54,7 +54,9 @@ import Yams
   }
 
   /// A value of every field that is allowed and is not its default. `[]` stands for an entry of a list.
-  static let other: [String: JSONValue] = [
+  static let other = ofLog.merging(ListenerTests.otherValues) { $1 }
+
+  private static let ofLog: [String: JSONValue] = [
     "replicas": 5, "hibernated": true, "image": "logd:2", "imagePullPolicy": "Never",
     "imagePullSecrets": [["name": "registry"]], "imagePullSecrets[].name": "other", "logLevel": "debug",
     "log.maxStoreBytes": 4_194_304, "log.maxIndexBytes": 65_536, "log.maxRecordBytes": 2048, "log.maxBatchBytes": 4096,
@@ -121,7 +123,7 @@ import Yams
     "acl.rules": ["subject": "alice", "actions": ["produce"]], "users": ["name": "alice"],
     "env": ["name": "A"], "sidecars": ["name": "exporter"], "initContainers": ["name": "first"],
     "volumes": ["name": "plugins"], "volumeMounts": ["name": "plugins", "mountPath": "/plugins"],
-    "grants": ["namespace": "shop", "prefix": "shop."],
+    "grants": ["namespace": "shop", "prefix": "shop."], "kafka.listeners": ListenerTests.entry,
   ]
 
   static let buckets: JSONValue = ["archive": ["url": "s3://b"], "restore": ["url": "s3://b"]]
@@ -140,6 +142,7 @@ import Yams
     "kafka.external.bootstrapPort": hosts, "kafka.external.bootstrapNodePort": ["service": ["type": "NodePort"]],
     "kafka.external.gateway.name": gateway, "kafka.external.gateway.namespace": gateway,
     "kafka.external.gateway.sectionName": gateway, "kafka.external.ingressClassName": hosts,
+    "kafka.listeners[].authentication.type": ["settings": ["token-issuer": "https://login.example.com"]],
     "archive.endpoint": buckets, "archive.region": buckets, "archive.credentialsSecret": buckets,
     "archive.localBytes": buckets.merging(["log": ["maxStoreBytes": 2_097_152]]),
     "archive.interval": buckets, "archive.retention": buckets, "restore.endpoint": buckets, "restore.region": buckets,
@@ -167,8 +170,8 @@ import Yams
 
   @Test("both have the same limits of numbers, and the same choices")
   func limits() throws {
-    #expect(leaves(schema).values.filter { $0["minimum"]?.integer != nil }.count == 22)
-    #expect(leaves(schema).values.filter { $0["enum"] != nil }.count == 12)
+    #expect(leaves(schema).values.filter { $0["minimum"]?.integer != nil }.count == 24)
+    #expect(leaves(schema).values.filter { $0["enum"] != nil }.count == 14)
     for (path, leaf) in leaves(schema) {
       let choices = leaf["enum"]?.array ?? []
       for choice in choices { _ = try decode(path, choice) }
@@ -201,6 +204,13 @@ import Yams
     "tolerations": { .array((0..<$0).map { ["key": "k\($0)"] }) },
     "topologySpreadConstraints": { .array((0..<$0).map { ["topologyKey": "k\($0)"] }) },
     "networkPolicy.clients": { .array((0..<$0).map { ["podSelector": ["matchLabels": ["a": "\($0)"]]] }) },
+    "kafka.listeners": {
+      .array((0..<$0).map { ["name": "l\($0)", "port": .integer(9100 + Int64($0)), "tls": true] })
+    },
+    "kafka.listeners[].networkPolicyPeers": {
+      .array((0..<$0).map { ["podSelector": ["matchLabels": ["a": "\($0)"]]] })
+    },
+    "kafka.listeners[].configuration.loadBalancerSourceRanges": { .array((0..<$0).map { "10.0.\($0).0/24" }) },
     "grants[].subjects": { .array((0..<$0).map { "s\($0)/" }) },
     "grants": { .array((0..<$0).map { ["namespace": "n\($0)", "prefix": "p"] }) },
   ]
@@ -267,6 +277,9 @@ import Yams
     ("grants[].prefix", ["shop.", "A_-"], ["shop*", "a b", ""]),
     ("grants[].limits.produceRate", ["10MiB", "10Mi", "1.5G", "500 KB", "1024"], ["10m", "10mb", "MiB", "-1", "1iB"]),
     ("grants[].limits.consumeRate", ["10MiB", "100k"], ["10MiB/s"]), ("grants[].limits.keptBytes", ["1Pi"], ["1Ei"]),
+    ("kafka.listeners[].name", ["plain", "tls2", "1"], ["Plain", "a-b"]),
+    ("kafka.listeners[].oneAddress", ["a.example.com:1", "[::1]:9095"], ["a", "a:0", "a,b:1", "$(A):1", "::1:9"]),
+    ("kafka.listeners[].configuration.brokerCertChainAndKey.key", ["tls.key"], ["..", "a,b", "a/b"]),
     ("kafka.usersSecret", ["users", "a.b-1"], ["Users", "a/b"]),
     ("archive.url", ["s3://b", "s3://b/f/g/"], ["b", "s3://", "s3://b/..", "s3://b/$(X)"]),
     ("archive.endpoint", ["https://a.b", "http://[::1]:9000/"], ["a.b", "http://a/b"]),
@@ -411,7 +424,7 @@ import Yams
   @Test("every rule says what is wrong")
   func rules() {
     let rules = everything(schema).flatMap { $0["x-kubernetes-validations"]?.array ?? [] }
-    #expect(rules.count == 22)
+    #expect(rules.count == 28)
     for rule in rules {
       #expect((rule["message"]?.string?.count ?? 0) > 10)
       // The operator decides which transitions are allowed: it can carry out more than a rule can express.
@@ -440,7 +453,8 @@ import Yams
     let whole = parent.isEmpty ? name : "\(parent).\(name)"
     if path.count == 1, !isEntry { return value.map { [name: $0] } ?? [:] }
     let inner = nested(path.dropFirst(), at: whole, value)
-    return [name: isEntry ? [merged(Self.entries[whole] ?? [:], inner)] : inner]
+    let beside = whole == "kafka.listeners" ? ListenerTests.beside(path.dropFirst().joined(separator: ".")) : [:]
+    return [name: isEntry ? [merged(merged(Self.entries[whole] ?? [:], beside), inner)] : inner]
   }
 
   /// Objects laid over each other; what is in `over` wins.

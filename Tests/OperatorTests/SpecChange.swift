@@ -119,6 +119,9 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("versionDelay", restarts: false) { $0.versionDelay = 1 },
     SpecChange("archive", restarts: true) { $0.archive = .init(bucket: .init(url: "s3://b")) },
     SpecChange("restore", restarts: true) { $0.restore = .init(bucket: .init(url: "s3://b")) },
+    SpecChange("kafka.listeners", restarts: true) {
+      $0.kafka.listeners = [.init(name: "a", port: 9095, usesTLS: true)]
+    },
     SpecChange("kafka.usersSecret", restarts: true) { $0.kafka.usersSecret = "passwords" },
     SpecChange("kafka.hasUserPasswords", restarts: true) { $0.kafka.hasUserPasswords = true },
     SpecChange("kafka.autoCreatePartitions", restarts: true) { $0.kafka.autoCreatePartitions = 3 },

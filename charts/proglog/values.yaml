@@ -170,6 +170,7 @@ grants: []
 versionDelay: ""
 # For Kafka's clients: usersSecret, userPasswords, autoCreatePartitions; see docs/using/kafka.md. For those outside the cluster: external, such as
 # {bootstrapHost: kafka.example.com, brokerHost: "{pod}.kafka.example.com", gateway: {name: edge}}; see docs/kubernetes/external-access.md.
+# For ports with other security: listeners, such as [{name: plain, port: 9095, tls: false}]; see docs/kubernetes/listeners.md.
 kafka: {}
 # true serves Confluent's schema registry API on port 8081; see docs/using/schemas.md.
 schemaRegistry: null

@@ -64,10 +64,14 @@ extension ProgLogSpec {
     self.kafka.usersSecret = try kafka.string("usersSecret", allowed: "a Secret's name", where: Syntax.isObjectName)
     self.kafka.hasUserPasswords = try kafka.bool("userPasswords") ?? false
     self.kafka.autoCreatePartitions = try kafka.integer("autoCreatePartitions", in: 1...10_000)
+    for entry in try kafka.objects("listeners", most: Listener.mostListeners) {
+      self.kafka.listeners.append(try Listener(entry, log: resource.name))
+    }
     hasSchemaRegistry = try reader.bool("schemaRegistry") ?? hasSchemaRegistry
     archive = try Archive(reader.object("archive"))
     restore = try Restore(reader.object("restore"))
     try checkExternalKafka(reader, log: resource.name)
+    try checkListeners(with: tls.mode)
     try checkNamesAreShown(reader)
     try checkErasure(reader.object("log"))
     try checkLocalBytes(reader.object("archive"))

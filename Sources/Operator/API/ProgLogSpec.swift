@@ -69,6 +69,7 @@ struct ProgLogSpec: Sendable, Hashable {
     var hasUserPasswords = false
     /// The partition count of topics that are created when a client first names them; nil: none are created that way.
     var autoCreatePartitions: Int64?
+    var listeners: [Listener] = []
   }
 
   enum ImagePullPolicy: String, CaseIterable {

@@ -20,13 +20,13 @@ enum ServerSettings {
     "limits-file": "grants", "acl-model-file": "acl", "acl-policy-file": "acl",
     "allow-plaintext-on-network": "tls.mode", "server-tls-cert-file": "tls", "server-tls-key-file": "tls",
     "server-tls-ca-file": "tls", "peer-tls-cert-file": "tls", "peer-tls-key-file": "tls", "peer-tls-ca-file": "tls",
-    "gossip-keyring-file": "tls",
+    "gossip-keyring-file": "tls", "kafka-listener": "kafka.listeners",
   ]
 
   /// The settings that follow from how the operator forms a cluster, and from each pod's name and place.
   static let fixed: Set = [
     "data-dir", "node-name", "bind-addr", "rpc-port", "http-port", "ops-port", "kafka-port", "advertise-rpc-addr",
-    "advertise-gossip-addr", "kafka-advertise", "kafka-listener", "kafka-rack", "kafka-racks-file", "bootstrap", "dev",
+    "advertise-gossip-addr", "kafka-advertise", "kafka-rack", "kafka-racks-file", "bootstrap", "dev",
     "start-join-addrs", "membership", "log-format",
   ]
 

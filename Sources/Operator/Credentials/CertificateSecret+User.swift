@@ -43,6 +43,9 @@ extension CertificateSecret {
       return (.surplus, "the log no longer has a schema registry")
     }
     let files = builder.clientFiles(of: user, password: password) { contents[$0] }
+    if object?.listenerKeys.contains(where: { files[$0] == nil }) == true {
+      return (.surplus, "it has settings for a listener that is not open to it")
+    }
     guard let key = files.keys.sorted().first(where: { contents[$0] != files[$0] }) else { return nil }
     return contents.has(key) ? (.addressChanged, "\(key) is out of date") : (.missing, "it has no \(key)")
   }

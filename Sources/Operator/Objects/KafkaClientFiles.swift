@@ -11,6 +11,7 @@ struct KafkaClientFiles {
   var key: String
   /// nil: clients present the certificate.
   var login: (name: String, password: String)?
+  var usesTLS = true
 
   private typealias Settings = ClientAdvice.Settings
 
@@ -64,7 +65,7 @@ struct KafkaClientFiles {
     settings.map { ("schema.registry.\($0.name)", $0.value) }
   }
 
-  private var securityProtocol: String { login == nil ? "SSL" : "SASL_SSL" }
+  private var securityProtocol: String { (login == nil ? "" : "SASL_") + (usesTLS ? "SSL" : "PLAINTEXT") }
   private var common: Settings { [("bootstrap.servers", bootstrap), ("security.protocol", securityProtocol)] }
 
   private var jaas: String? {
@@ -78,7 +79,9 @@ struct KafkaClientFiles {
     return trustStore + [("sasl.mechanism", Self.mechanism), ("sasl.jaas.config", jaas)]
   }
 
-  private var trustStore: Settings { [("ssl.truststore.type", "PEM"), ("ssl.truststore.certificates", authorities)] }
+  private var trustStore: Settings {
+    usesTLS ? [("ssl.truststore.type", "PEM"), ("ssl.truststore.certificates", authorities)] : []
+  }
 
   private var keyStore: Settings {
     [("ssl.keystore.type", "PEM"), ("ssl.keystore.certificate.chain", certificate), ("ssl.keystore.key", key)]
@@ -94,7 +97,7 @@ struct KafkaClientFiles {
 
   /// - Parameter form: `pem` for contents, `location` for paths.
   private func librdkafka(_ form: String, _ authorities: String, _ certificate: String, _ key: String) -> Settings {
-    let trust: Settings = [("ssl.ca.\(form)", authorities)]
+    let trust: Settings = usesTLS ? [("ssl.ca.\(form)", authorities)] : []
     guard let login else { return trust + [("ssl.certificate.\(form)", certificate), ("ssl.key.\(form)", key)] }
     return trust + [
       ("sasl.mechanism", Self.mechanism), ("sasl.username", login.name), ("sasl.password", login.password),

@@ -17,7 +17,8 @@ extension ObjectBuilder {
     // Whoever knows a load balancer's own address goes on being served when another is advertised.
     let outside =
       [inputs.addresses[pod]?.host].compactMap { $0 } + (inputs.podServiceHosts[pod] ?? []) + inputs.serviceHosts
-    let kafka = [spec.kafkaHost(ordinal, log: name), spec.externalKafka.bootstrapHost].compactMap(\.self)
+    let kafka =
+      [spec.kafkaHost(ordinal, log: name), spec.externalKafka.bootstrapHost].compactMap(\.self) + listenerHosts
     return Self.sorted(sharedHosts + ownHosts + Self.loopback + outside + kafka + spec.tls.extraNames)
   }
 
@@ -32,7 +33,7 @@ extension ObjectBuilder {
   private var headlessHosts: [String] { Self.forms(Names.headlessService(name), identity.namespace) }
 
   /// How a Service is called: in its namespace, in others, and in full, in a cluster of the usual domain.
-  private static func forms(_ service: String, _ namespace: String) -> [String] {
+  static func forms(_ service: String, _ namespace: String) -> [String] {
     ["", ".\(namespace)", ".\(namespace).svc", ".\(namespace).svc.cluster.local"].map { service + $0 }
   }
 

@@ -20,7 +20,7 @@ extension ObjectBuilder {
     ]
     return values.compactMap { name, value in value.map { Self.variable("PROGLOG_KAFKA_\(name)", $0) } }
       + [Self.variable("PROGLOG_KAFKA_RACK", from: "metadata.labels['\(Names.zoneLabel)']")]
-      + externalCertificateVariables
+      + externalCertificateVariables + listenerVariables
   }
 
   /// `racks.yaml`. Before version 1.35, Kubernetes does not copy a node's zone to its pods.
@@ -44,6 +44,7 @@ extension ObjectBuilder {
     var status = StatusObject<LogSchema.Kafka>()
     status.bootstrapServers = inside
     status.externalBootstrapServers = outside
+    status.listeners = listenerStatuses
     return status
   }
 }

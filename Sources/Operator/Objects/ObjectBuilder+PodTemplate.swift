@@ -56,7 +56,7 @@ extension ObjectBuilder {
       ])
     }
     volumes += [archiveAccess, restoreAccess].flatMap { $0?.volumes ?? [] }
-    volumes += externalCertificateVolumes
+    volumes += externalCertificateVolumes + listenerVolumes
     return .array(volumes + spec.additions.volumes)
   }
 
@@ -80,7 +80,7 @@ extension ObjectBuilder {
           containerPort("rpc", .rpc), containerPort("gossip-tcp", .gossip),
           containerPort("gossip-udp", .gossip, protocol: "UDP"), containerPort("http", .http),
           containerPort("ops", .ops),
-        ] + (Port.ofKafka + registryPorts).map { containerPort($0.rawValue, $0) }),
+        ] + (Port.ofKafka + registryPorts).map { containerPort($0.rawValue, $0) } + listenerContainerPorts),
       // Opening a large log after a crash may take long; nothing else is probed until it is done: up to ten minutes.
       "startupProbe": probe("/startupz", period: 2, failures: 300),
       // A process that answers nothing for a minute is stuck. Liveness never depends on the other servers.
@@ -116,7 +116,7 @@ extension ObjectBuilder {
       ])
     }
     mounts += archiveAccess?.mounts ?? []
-    mounts += externalCertificateMounts
+    mounts += externalCertificateMounts + listenerMounts
     return .array(mounts + spec.additions.volumeMounts)
   }
 

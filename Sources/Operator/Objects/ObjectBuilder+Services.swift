@@ -89,7 +89,7 @@ extension ObjectBuilder {
               servicePort("rpc", .rpc, application: application(nil)), servicePort("gossip-tcp", .gossip),
               servicePort("gossip-udp", .gossip, protocol: "UDP"),
               servicePort("http", .http, application: application("http")),
-            ] + kafkaServicePorts([.kafka])),
+            ] + kafkaServicePorts([.kafka]) + listenerHeadlessPorts),
         ]
       ])
   }

@@ -11,8 +11,9 @@ extension ObjectBuilder {
     }
   }
 
-  /// Refuses `spec.settings` if logd would not start with them in these pods.
+  /// Refuses `spec.settings` and the listeners if logd would not start with them in these pods.
   func checkSettings() throws(InvalidSpec) {
+    try spec.checkListeners(with: inputs.tlsMode)
     guard !spec.settings.isEmpty, let check = defaults.settingsCheck else { return }
     var plain = self
     plain.spec.settings = [:]

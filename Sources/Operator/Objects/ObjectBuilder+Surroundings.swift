@@ -22,6 +22,7 @@ extension ObjectBuilder {
     if let externalPeers, !externalPeers.isEmpty {
       rules.append(["from": .array(externalPeers), "ports": [externalPort]])
     }
+    rules += listenerRules(clients: peers)
     if inputs.hasMirrors {
       let copiers: JSONValue = ["podSelector": ["matchLabels": .object(Names.copierSelector(name))]]
       rules.append(["from": [copiers], "ports": [Self.policyPort(.rpc), Self.meshTunnelPort]])

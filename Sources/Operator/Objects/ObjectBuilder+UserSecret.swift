@@ -9,7 +9,7 @@ extension ObjectBuilder {
       certificate: data(Names.certificateKey) ?? "", key: data(Names.privateKeyKey) ?? "",
       login: password.map { (user.name, $0) })
     let registry = registryURL.map(kafka.registryFiles) ?? [:]
-    return contact(data).merging(kafka.files) { $1 }.merging(registry) { $1 }
+    return [kafka.files, registry, listenerFiles(like: kafka)].reduce(contact(data)) { $0.merging($1) { $1 } }
   }
 
   /// The annotations that a user asks for, and a record of which labels and annotations those are.
@@ -47,7 +47,7 @@ extension DesiredObject {
     let annotations = removal(recorded(Names.userAnnotationsAnnotation) + Names.metadataRecords) {
       $0.metadata["annotations"]
     }
-    let data = removal(Names.loginKeys + Names.registryKeys) { $0.content["data"] }
+    let data = removal(Names.loginKeys + Names.registryKeys + observed.listenerKeys) { $0.content["data"] }
     guard [labels, annotations, data].contains(where: { $0?.object != nil }) else { return .none }
     var metadata: JSONValue = ["resourceVersion": .string(observed.resourceVersion)]
     (metadata["labels"], metadata["annotations"]) = (labels, annotations)
@@ -55,6 +55,11 @@ extension DesiredObject {
     patch["data"] = data
     return patch
   }
+}
+
+extension KubernetesObject {
+  /// The keys of a user's Secret that are for listeners.
+  var listenerKeys: [String] { (content["data"]?.object ?? [:]).keys.filter { $0.hasPrefix(Names.listenerKeyPrefix) } }
 }
 
 extension Names {

@@ -16,6 +16,7 @@ struct ObjectBuilder: Equatable {
     let guards = [networkPolicy(), disruptionBudget()].compactMap { $0 }
     let ways =
       [headlessService(), clientService(), readerSet()].compactMap(\.self) + inputs.ordinals.map(podService) + routes()
+      + listenerServices
     return [serviceAccount(), configMap()] + guards + ways + certificateResources() + [podMonitor()].compactMap { $0 }
   }
 
@@ -68,6 +69,8 @@ extension ObjectBuilder {
     var serviceHosts: [String] = []
     /// The node port that Kubernetes gave the client Service for Kafka's clients outside.
     var serviceKafkaNodePort: Int64?
+    /// The names of the listeners that some pod does not have yet.
+    var pendingListeners: Set<String> = []
     /// The version in which the API server has the routes that the spec asks for; nil: it has none, or the spec asks for none.
     var routeType: ResourceType?
     /// Whether the API server lets the operator use cert-manager's Certificates.

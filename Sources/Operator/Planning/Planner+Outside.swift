@@ -9,7 +9,7 @@ extension Planner {
   /// Obstacles for clients outside the cluster, beyond Services without an address.
   func outside(_ situation: Situation) -> [Step] {
     let addresses = situation.spec.externalKafka.hasOneAddress ? oneAddress(situation) : brokerAddresses(situation)
-    return addresses + routes(situation) + externalCertificate(situation)
+    return addresses + routes(situation) + externalCertificate(situation) + listeners(situation)
   }
 
   /// The objects that these steps depend on, and that no cache holds.

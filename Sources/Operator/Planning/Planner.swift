@@ -96,6 +96,7 @@ struct Planner: Sendable {
     builder.inputs.tlsMode = Self.tlsMode(builder.spec, observation)
     builder.inputs.settingsVersion = Self.settingsVersion(builder.spec, observation)
     try builder.checkSettings()
+    builder.inputs.pendingListeners = Self.pendingListeners(spec, observation)
     let present = observation.statefulSet?.spec["replicas"]?.integer.map(Int.init) ?? 0
     let draft = Situation(builder: builder, observation: observation, cluster: cluster)
     // Hibernation promises to keep everything, so what would go with its pod is replaced first.

@@ -162,6 +162,13 @@ extension LogSchema {
   struct Kafka: StatusSchema {
     let bootstrapServers = StatusField<String>("bootstrapServers")
     let externalBootstrapServers = StatusField<String>("externalBootstrapServers")
+    let listeners = StatusField<[StatusObject<Listener>]>("listeners")
+  }
+
+  struct Listener: StatusSchema {
+    let name = StatusField<String>("name")
+    let bootstrapServers = StatusField<String>("bootstrapServers")
+    let warning = StatusField<String>("warning")
   }
 
   struct ClusterVersion: StatusSchema {

@@ -1405,6 +1405,134 @@ spec:
                             description: See the Kubernetes API reference.
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
+                    listeners:
+                      description: >-
+                        Further ports for Kafka's clients, each with its own security. The ports 9092 and 9094 stay as they are. Adding,
+                        changing or removing one restarts the servers.
+                      type: array
+                      maxItems: 8
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-validations:
+                        - rule: self.all(a, self.exists_one(b, b.port == a.port))
+                          message: two listeners have the same port
+                      items:
+                        description: One listener, with its Service NAME-kafka-LISTENER.
+                        type: object
+                        required: [name, port, tls]
+                        x-kubernetes-validations:
+                          - rule: self.name != 'default' && self.name != 'external'
+                            message: default and external are the names of the ports 9092 and 9094
+                          - rule: '!(self.port in [8080, 8081, 8400, 8401, 8402, 9092, 9094])'
+                            message: the servers already use this port; choose another, such as 9095
+                          - rule: self.tls || !has(self.authentication) || self.authentication.type != 'tls'
+                            message: the authentication tls needs tls to be true
+                          - rule: self.tls || !has(self.configuration) || !has(self.configuration.brokerCertChainAndKey)
+                            message: brokerCertChainAndKey needs tls to be true
+                          - rule: "!has(self.type) || self.type == 'internal' || has(self.oneAddress)"
+                            message: the types nodeport and loadbalancer need oneAddress
+                        properties:
+                          name:
+                            description: Up to 11 lower-case letters and digits.
+                            type: string
+                            minLength: 1
+                            maxLength: 11
+                            pattern: '^[a-z0-9]+$'
+                          port:
+                            description: The port of the pods and of the Service.
+                            type: integer
+                            format: int64
+                            minimum: 1024
+                            maximum: 65535
+                          type:
+                            description: The type of its Service. Absent means internal, which is ClusterIP. The others need oneAddress.
+                            type: string
+                            enum: [internal, nodeport, loadbalancer]
+                          tls:
+                            description: Whether it has TLS. Without it, anyone on the way can read records, passwords and tokens.
+                            type: boolean
+                          authentication:
+                            description: How its clients log in. Absent means that they do not, and have the rights of the user ANONYMOUS.
+                            type: object
+                            required: [type]
+                            properties:
+                              type:
+                                description: >-
+                                  tls is a user's certificate, scram-sha-512 a password by any of SCRAM and PLAIN, and oauth a token of
+                                  the issuer in spec.settings.
+                                type: string
+                                enum: [tls, scram-sha-512, oauth]
+                          oneAddress:
+                            description: >-
+                              The HOST:PORT at which clients reach all servers, such as that of the load balancer or of a port-forward.
+                              They see one broker there. Absent means that each server advertises its name inside the cluster.
+                            type: string
+                            maxLength: 261
+                            pattern: '^([-A-Za-z0-9_.]+|\[[0-9A-Fa-f:.]+\]):[1-9][0-9]{0,4}$'
+                          networkPolicyPeers:
+                            description: >-
+                              Who can reach the port, as in the `from` of a NetworkPolicy. Absent means spec.networkPolicy.clients. If
+                              empty, nobody can, except by a port-forward.
+                            type: array
+                            maxItems: 64
+                            x-kubernetes-list-type: atomic
+                            items:
+                              description: See the Kubernetes API reference.
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          configuration:
+                            description: Settings of its Service and its certificate.
+                            type: object
+                            properties:
+                              loadBalancerSourceRanges:
+                                description: The address ranges that the load balancer admits.
+                                type: array
+                                maxItems: 64
+                                x-kubernetes-list-type: set
+                                items:
+                                  description: A range of IPv4 or IPv6 addresses.
+                                  type: string
+                                  maxLength: 49
+                                  pattern: '^[0-9A-Fa-f:.]+/[0-9]{1,3}$'
+                              bootstrap:
+                                description: Its Service.
+                                type: object
+                                properties:
+                                  nodePort:
+                                    description: The node port, for the types nodeport and loadbalancer. If omitted, Kubernetes chooses.
+                                    type: integer
+                                    format: int64
+                                    minimum: 30000
+                                    maximum: 32767
+                                  annotations:
+                                    description: Annotations of the Service.
+                                    type: object
+                                    nullable: true
+                                    maxProperties: 64
+                                    additionalProperties:
+                                      type: string
+                                      maxLength: 8192
+                              brokerCertChainAndKey:
+                                description: A certificate that it presents instead of the servers' own. A renewal needs no restart.
+                                type: object
+                                required: [secretName]
+                                properties:
+                                  secretName:
+                                    description: The Secret that holds it.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                                  certificate:
+                                    description: The Secret's key with the certificate. Absent means tls.crt.
+                                    type: string
+                                    maxLength: 63
+                                    pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
+                                  key:
+                                    description: The Secret's key with the private key. Absent means tls.key.
+                                    type: string
+                                    maxLength: 63
+                                    pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
                     usersSecret:
                       description: >-
                         A Secret whose key `users.yaml` lists the users who log in with a password (SASL). `spec.acl` says what they may do. Absent means that
@@ -1955,6 +2083,23 @@ spec:
                     externalBootstrapServers:
                       description: For clients outside. One address in front of all servers if there is one, or else that of each broker.
                       type: string
+                    listeners:
+                      description: The entries of spec.kafka.listeners.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: One listener.
+                        type: object
+                        properties:
+                          name:
+                            description: Its name in the spec.
+                            type: string
+                          bootstrapServers:
+                            description: Where its clients start. Absent until every server has been restarted with it.
+                            type: string
+                          warning:
+                            description: Says that passwords or tokens cross it in the clear.
+                            type: string
                 clusterVersion:
                   description: What the cluster can do. Version 2 has topics, version 3 mirrors and archive.localBytes, and version 4 queues.
                   type: object
