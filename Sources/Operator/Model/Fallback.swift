@@ -19,6 +19,13 @@ struct StoredTemplate: Sendable, Hashable, Codable {
 
   /// The fingerprint of the StatefulSet that was applied with it.
   var applied: String? { annotations[Names.appliedAnnotation] }
+
+  /// The parts that choose the nodes, for voters and for readers.
+  var placement: [JSONValue?] {
+    let pod = template["spec"] ?? [:]
+    let readers = annotations[Names.readerPodsAnnotation].map(JSONValue.string)
+    return [pod["nodeSelector"], pod["tolerations"], pod[path: "affinity", "nodeAffinity"], readers]
+  }
 }
 
 /// The servers' configuration file, and the version of the settings in it.

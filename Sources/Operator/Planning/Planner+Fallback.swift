@@ -52,6 +52,7 @@ extension Planner {
     var rollout = StatusObject<LogSchema.Rollout>()
     rollout.fallback = fallback.digest
     rollout.failure = situation.failedChange
+    rollout.failure?.attempt = situation.attempt
     if rollout.failure?.request != nil { rollout.failure?.request = situation.request }
     if rollout.failure == nil, !situation.spec.isHibernated, !situation.observation.resource.isPaused {
       if let statefulSet = situation.statefulSet, isSeen(statefulSet) {
@@ -148,10 +149,7 @@ extension Planner {
     let tlsMode = fallback.stored.annotations[Names.tlsModeAnnotation] ?? ProgLogSpec.TLS.Mode.disabled.rawValue
     let server = fallback.stored.template[path: "spec", "containers"]?.array?.first(where: Self.isServer)
     let hasArchive = server?["env"]?.array?.contains { $0["name"] == "PROGLOG_ARCHIVE_URL" } ?? false
-    // A volume that was created for other nodes may be out of the former pods' reach.
-    let templates = [fallback.stored.template, situation.statefulSet?.spec["template"] ?? fallback.stored.template]
-    let selections = templates.map { [$0[path: "spec", "nodeSelector"], $0[path: "spec", "affinity", "nodeAffinity"]] }
-    if selections[0] != selections[1], !situation.claimUIDs.allSatisfy(fallback.claims.contains) { return false }
+    if situation.hasVolume(outOfReachOf: fallback) { return false }
     return tlsMode == situation.builder.inputs.tlsMode.rawValue
       && situation.clusterVersion ?? 0 <= fallback.newestClusterVersion ?? 0
       && (hasArchive || situation.observation.status.archive?.remote == nil)
@@ -179,6 +177,14 @@ extension Situation {
   }
 
   fileprivate var claimUIDs: [String] { wanted.compactMap(claim).map(\.uid) }
+
+  /// Whether a server has got a volume for other nodes than those of the former pods, or waits for one of another class.
+  fileprivate func hasVolume(outOfReachOf fallback: Fallback) -> Bool {
+    guard let statefulSet, StoredTemplate(of: statefulSet).placement != fallback.stored.placement else { return false }
+    let claims = wanted.compactMap(claim)
+    let isClassNew = claims.contains(where: \.isToBeReplaced)
+    return claims.contains { !fallback.claims.contains($0.uid) && (isClassNew || $0.spec["volumeName"]?.string != nil) }
+  }
 
   /// Identifies what a try depends on.
   fileprivate var attempt: String { "\(builder.templateFingerprint ?? "")/\(spec.rolloutDeadline)" }

@@ -11,7 +11,7 @@ extension Situation {
   /// Why a server must not be stopped, with the remedy.
   func obstacle(toRestarting ordinal: Int) -> String? {
     // The log is down while its only voter is tried, so a failure that can be foreseen is not waited for.
-    if !hasWayBack || voting == ordinal..<ordinal + 1 { return obstacle(toReturning: ordinal) }
+    if !canGoBack(ordinal) || voting == ordinal..<ordinal + 1 { return obstacle(toReturning: ordinal) }
     // A move to other nodes is a change of the spec and then a replacement, which needs all other servers.
     if let node = closedNode(ordinal), !node.isSelected(by: nextPod(ordinal)),
       volume(ordinal).map(node.isOnlyPlace) == true
@@ -44,6 +44,13 @@ extension Situation {
         : "is not ready"
     return "its node \(node.name) \(state), and no other is known to take it\(withVolume ? " with its volume" : "") "
       + "apart from the other voters: change that, add a node, or replace the server"
+  }
+
+  /// After a move that was given up halfway, the former template is for other nodes than some servers have.
+  private func canGoBack(_ ordinal: Int) -> Bool {
+    guard hasWayBack, let former = builder.inputs.fallback?.stored.template["spec"] else { return false }
+    let node = nodeName(ordinal).flatMap { observation.nodes[$0] }
+    return !voting.contains(ordinal) || node?.isSelected(by: .init(placing: former)) != false
   }
 
   private func refusingNode(_ ordinal: Int) -> NodeState? {

@@ -16,7 +16,8 @@ import Testing
     lab.cluster.forgetWrites()
     lab.cluster.edit(.progLog, "log") { $0["spec"] = $0["spec"]?.patched(with: change) }
     func restarted() -> String? { lab.deletions.first { $0.hasPrefix("delete Pod") } }
-    for _ in 0..<10 where restarted() == nil {
+    func isBack() -> Bool { restarted().flatMap { lab.cluster[.pod, String($0.suffix(5))] } != nil }
+    for _ in 0..<10 where !isBack() {
       try await lab.pass(times: 1)
       lab.cluster.runControllers(.init(podsBecomeReady: false))
     }
@@ -109,8 +110,8 @@ import Testing
     #expect(lab.changes == ["remove log-2"])
   }
 
-  @Test("a move to other nodes is not taken back once a server has a volume for them")
-  func moved() async throws {
+  @Test("a move to other nodes is not taken back once a server has a volume for them", arguments: [true, false])
+  func moved(hasVolume: Bool) async throws {
     let lab = try await NodeLab()
     lab.editNode(3, ["metadata": ["labels": ["pool": "new"]]])
     lab.cluster.edit(.progLog, "log") { $0["spec"]?["nodeSelector"] = ["pool": "new"] }
@@ -122,9 +123,10 @@ import Testing
       try await lab.pass(times: 2)
       lab.cluster.runControllers(.init(podsBecomeReady: false))
     }
+    if hasVolume { lab.bind(2, to: 3) }
     lab.setUnschedulable(2)
     try await lab.watch(for: Self.deadline)
-    #expect(lab.changes == ["remove log-2"] && template(lab) == tried)
+    #expect(lab.changes == ["remove log-2"] && (template(lab) == tried) == hasVolume)
   }
 
   @Test("the deadline holds for a pod that is created again and again")

@@ -219,6 +219,23 @@ import Testing
     #expect(lab.status["plan"] == [] && (0...2).allSatisfy { lab.policy($0) == "Delete" })
   }
 
+  @Test("a volume stays kept if its successor fails after a change of the class")
+  func otherClass() async throws {
+    let lab = try await NodeLab()
+    lab.cluster.addStorageClass("fast")
+    lab.cluster.edit(.progLog, "log") { $0["spec"]?["storage"] = ["storageClassName": "fast"] }
+    for _ in 0..<20 where !lab.deletions.contains("delete Pod log-1") {
+      lab.cluster.runControllers()
+      try await lab.pass(times: 1)
+    }
+    for _ in 0..<2 { lab.cluster.runControllers(.init(podsBecomeReady: false)) }
+    lab.editVolume(1, ["status": ["phase": "Released"]])
+    lab.setUnschedulable(1)
+    try await lab.pass(after: Planner.schedulingTimeout)
+    #expect(lab.degraded.hasPrefix("SuccessorFailed") && lab.degraded.contains("Set spec.storage back"))
+    #expect(lab.policy(1) == "Retain" && lab.volume(1).map(KeptVolume.init)?.isReserved == false)
+  }
+
   @Test("a toleration that admission has added blocks no restart")
   func addedToleration() async throws {
     let lab = try await NodeLab(NodeLab.healing)

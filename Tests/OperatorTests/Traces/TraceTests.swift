@@ -54,12 +54,6 @@ import Testing
   @Test("a kept volume is released before a roll stops its successor")
   func releaseDuringRoll() { run(1, from: 867_939_563) }
 
-  @Test("a volume stays kept if its successor fails after a change of the class")
-  func otherClass() {
-    let world = Trace(seed: 489_786_418).run()
-    #expect(world.violations == [] && world.volumes.contains { $0.labels[KeptVolume.label] != nil })
-  }
-
   @Test("the plan also holds with names of two digits")
   func wide() { run(4, isWide: true) }
 
