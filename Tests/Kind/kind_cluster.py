@@ -52,7 +52,7 @@ def eventually(what, probe):
     start = time.monotonic()
     while not (result := probe()):
         assert time.monotonic() - start < PATIENCE_SECONDS, (
-            f"never: {what}\n{kubectl('proglog', 'status', 'log', check=False)}"
+            f"never: {what}\n{kubectl('proglog', 'status', check=False)}"
         )
         time.sleep(POLL_SECONDS)
     print(f"after {time.monotonic() - start:.1f} s: {what}")

@@ -148,7 +148,7 @@ extension ProgLogSpec {
 
   private func lack(of listener: Listener, _ mode: TLS.Mode) -> (field: String, message: String)? {
     if listener.usesTLS, mode == .disabled {
-      return ("tls", "is true, but the servers have no TLS: use spec.tls.mode Managed or Secrets first")
+      return ("tls", "is true, but the servers have no TLS: change spec.tls.mode first, in a hibernation")
     }
     if listener.authentication == .password, mode == .disabled, kafka.usersSecret == nil {
       return (

@@ -130,9 +130,9 @@ extension ObjectBuilder {
     return rules
   }
 
-  /// The hosts at which clients see the servers' own certificates.
+  /// The hosts at which clients may see the servers' own certificates, as they do until a listener has loaded its own.
   var listenerHosts: [String] {
-    listeners.filter { $0.usesTLS && $0.certificate == nil }.flatMap { listener in
+    listeners.filter(\.usesTLS).flatMap { listener in
       listener.oneAddress.map { [$0.host] }
         ?? Self.forms(Names.listenerService(name, listener.name), identity.namespace)
     }

@@ -13,7 +13,8 @@ extension ObjectBuilder {
 
   /// Refuses `spec.settings` and the listeners if logd would not start with them in these pods.
   func checkSettings() throws(InvalidSpec) {
-    try spec.checkListeners(with: inputs.tlsMode)
+    // Hibernation is how the mode changes.
+    if !spec.isHibernated { try spec.checkListeners(with: inputs.tlsMode) }
     guard !spec.settings.isEmpty, let check = defaults.settingsCheck else { return }
     var plain = self
     plain.spec.settings = [:]

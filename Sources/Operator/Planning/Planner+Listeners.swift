@@ -4,7 +4,12 @@ import ProgLogClient
 extension Planner {
   /// Returns the names of the listeners that some pod does not have yet. That includes a pod whose change was taken back.
   static func pendingListeners(_ spec: ProgLogSpec, _ observation: Observation) -> Set<String> {
-    Set(spec.kafka.listeners.filter { !observation.pods.allSatisfy($0.isIn) }.map(\.name))
+    let reports = observation.answers.values.compactMap(\.report)
+    let pending = spec.kafka.listeners.filter { listener in
+      !observation.pods.allSatisfy(listener.isIn)
+        || reports.contains { $0.settings[ListenerReports.key(of: listener.name)] == nil }
+    }
+    return Set(pending.map(\.name))
   }
 
   /// Reports servers that were started with a listener, and do not serve it as the spec asks.
