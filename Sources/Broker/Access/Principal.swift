@@ -3,7 +3,7 @@ package import Authorization
 /// The owner of a certificate or a password.
 package struct Principal: Hashable, Sendable {
   /// Kafka's name for a client that has not logged in.
-  static let anonymousName = "ANONYMOUS"
+  package static let anonymousName = "ANONYMOUS"
 
   package var identity: Identity
   /// The `--node-name` if the principal is a node, and nil otherwise.

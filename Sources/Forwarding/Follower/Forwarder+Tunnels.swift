@@ -5,6 +5,9 @@ package import Transport
 
 /// A *tunnel* carries the bytes of one Kafka connection unread, so that its TLS and its login end at the leader.
 extension Forwarder {
+  /// Each attempt costs the leader a TLS handshake.
+  private static let pauseAfterRefusal = TimeAmount.milliseconds(250)
+
   /// Joins a client's socket to the leader. The socket may be on any event loop, and must not be read until this completes.
   ///
   /// - Parameter listener: is passed to the leader's ``ForwardingServer/findTunnelEnd``.
@@ -14,12 +17,18 @@ extension Forwarder {
   ) -> EventLoopFuture<Bool> {
     let joined = eventLoop.makePromise(of: Bool.self)
     let lastChance = now + patience
-    func retry() {
-      eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) { attempt() }.futureResult.cascadeFailure(
+    // A leader that starts or ends refuses too, so only a refusal that lasts is reported.
+    var refusal: Logger.Metadata?
+    func retry(in delay: TimeAmount = Self.waitInterval) {
+      eventLoop.assumeIsolated().scheduleTask(in: delay) { attempt() }.futureResult.cascadeFailure(
         to: joined)
     }
     func attempt() {
       let decision = decision
+      if now >= lastChance, var metadata = refusal {
+        metadata["what_to_do"] = "upgrade the leader if it is older, and give all members this listener"
+        warn("the leader does not take the clients of a Kafka listener", metadata)
+      }
       guard decision != .here, now < lastChance, client.isActive, let address = lease.client else {
         return joined.succeed(false)
       }
@@ -40,13 +49,8 @@ extension Forwarder {
           joined.succeed(true)
         // The leader still takes calls and the clients of other listeners, so the route to it stays.
         case .failure(LeaderHandshake.Failure.refused(let reason)) where listener != nil:
-          warn(
-            "the leader does not take the clients of a Kafka listener",
-            [
-              "leader": "\(handshake.leader)", "listener": "\(listener ?? "")", "why": "\(reason)",
-              "what_to_do": "upgrade the leader if it is older, and give all members the same --kafka-listener",
-            ])
-          joined.succeed(false)
+          refusal = ["leader": "\(handshake.leader)", "listener": "\(listener ?? "")", "why": "\(reason)"]
+          retry(in: Self.pauseAfterRefusal)
         case .failure(let failure as LeaderHandshake.Failure):
           note(failure, of: handshake)
           retry()

@@ -53,6 +53,11 @@ package final class KafkaAddresses: Sendable {
   /// The gossip tags that advertise this node's listeners and rack.
   package var tags: [String: String] { state.withLock(\.ownTags) }
 
+  /// Returns those of ``tags`` that are kept if not all fit: a further listener must not cost the first one its address.
+  package static func essential(of tags: [String: String]) -> [String: String] {
+    tags.filter { [rackTag, ListenerTags.defaultKey].contains($0.key) }
+  }
+
   /// - Parameter members: the tags of those that are alive, by their names. Of others the last address is kept, for they may be back soon.
   package func update(_ members: [(name: String, tags: [String: String])]) {
     let found = members.compactMap { member in
@@ -67,9 +72,19 @@ package final class KafkaAddresses: Sendable {
     }
   }
 
-  /// Returns the nodes that have told their listeners, and have none of this name.
+  /// Returns the nodes that have told their listeners, and have none of this name. Earlier releases do not tell `external`.
   func nodes(lacking listener: String) -> Set<String> {
-    state.withLock { Set($0.others.filter { $0.value[listener] == nil }.keys) }
+    guard listener != KafkaListener.externalName else { return [] }
+    return state.withLock { Set($0.others.filter { $0.value[listener] == nil }.keys) }
+  }
+
+  /// Returns the addresses that nodes have told for a listener, by the nodes' names.
+  func told(on listener: String, own: String) -> [String: HostPort] {
+    state.withLock { state in
+      var told = state.others.compactMapValues { $0[listener] }
+      told[own] = state.own[listener]
+      return told
+    }
   }
 
   /// The members as they are told to the clients of a listener.
@@ -79,16 +94,18 @@ package final class KafkaAddresses: Sendable {
     let unreached =
       status.configuration?.members.map(\.peer).filter { status.reached[$0] == nil && !status.untried.contains($0) }
       .map(\.id.name) ?? []
-    let listed = listener.addressBook?.contents.members.compactMapValues { HostPort($0) }
     let lacking = nodes(lacking: listener.name)
+    let listed = listener.addressBook?.contents.members.filter { !lacking.contains($0.key) }
+    let told = told(on: listener.name, own: own)
+    // A listener with an address of its own may be for clients that must not be told a member's gRPC host.
+    let mayGuess = listener.name == KafkaListener.defaultName || listener.settings.addresses == .own(nil)
     let cluster = state.withLock { state in
-      var told = state.others.compactMapValues { $0[listener.name] }
-      told[own] = state.own[listener.name]
       var racks = state.racks
       racks[own] = state.ownRack
       racks.merge(listedRacks()) { advertised, listed in advertised.isEmpty ? listed : advertised }
       return KafkaCluster(
-        status, addresses: listed ?? told, usualPort: listed == nil ? told[own]?.port : nil, lacking: lacking,
+        status, addresses: listed?.compactMapValues { HostPort($0) } ?? told,
+        usualPort: mayGuess ? told[own]?.port : nil, lacking: lacking,
         racks: racks, failed: state.failed.union(unreached))
     }
     return listener.sharedAddress.map(cluster.asOneBroker) ?? cluster

@@ -40,16 +40,23 @@ final class ListenerReview {
   }
 
   private func problem(of listener: ServedListener, members: [String]) -> (why: String, remedy: String)? {
-    if let book = listener.addressBook?.contents {
-      return book.problem(forMembers: members).map {
-        ($0, "in its file of addresses, give each member its own address, or all the same")
-      }
+    if let problem = listener.addressBook?.contents.problem(forMembers: members) {
+      return (problem, "in its file of addresses, give each member its own address, or all the same")
     }
     let lacking = members.filter(addresses.nodes(lacking: listener.name).contains)
-    guard !lacking.isEmpty else { return nil }
+    guard lacking.isEmpty else {
+      return (
+        "it waits for \(lacking.joined(separator: ", ")); while a member without it leads, its clients have no leader",
+        "upgrade those members if they are older, and give all members the same listeners"
+      )
+    }
+    guard case .own = listener.settings.addresses else { return nil }
+    let told = addresses.told(on: listener.name, own: broker.cluster.nodeStatus.peer.id.name)
+    let sharing = members.filter { name in told[name] != nil && members.count { told[$0] == told[name] } > 1 }
+    guard !sharing.isEmpty else { return nil }
     return (
-      "it waits for \(lacking.joined(separator: ", ")); while a member without it leads, its clients have no leader",
-      "upgrade those members if they are older, and give all members the same listeners"
+      "\(sharing.joined(separator: ", ")) advertise the same address",
+      "give each member its own, or use one-address in --kafka-listener"
     )
   }
 

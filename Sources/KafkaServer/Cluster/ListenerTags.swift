@@ -5,7 +5,7 @@ import Basics
 /// Earlier releases read and write only `kafka`, which is the listener `default`. The tag `listeners` has the others, as
 /// `NAME=HOST:PORT` with commas between them. `NAME=PORT` stands for the host of the member's gRPC API.
 enum ListenerTags {
-  private static let defaultKey = "kafka"
+  static let defaultKey = "kafka"
   private static let othersKey = "listeners"
   /// Every member has this tag.
   private static let rpcKey = "rpc_addr"

@@ -111,9 +111,9 @@ package struct KafkaPorts: Service {
       metadata["\(listener.name)_port"] = "\(port)"
       switch listener.settings.addresses {
       case .own(let address?): advertised[listener.name] = address
-      // No client is told this address of a shared one. It shows the other members that this node has the listener.
-      case .own(nil), .shared: advertised[listener.name] = HostPort(host: settings.advertisedHost, port: port)
-      case .file: break
+      case .file where listener.name == KafkaListener.externalName: break
+      // No client is told this address of the last two. It shows the other members that this node has the listener.
+      case .own(nil), .shared, .file: advertised[listener.name] = HostPort(host: settings.advertisedHost, port: port)
       }
     }
     handlers.addresses.listen(at: advertised, rpcHost: settings.advertisedHost, rack: settings.rack)

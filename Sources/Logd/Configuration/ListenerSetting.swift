@@ -12,7 +12,7 @@ struct ListenerSetting: Hashable, Sendable {
     case keyFile = "key-file"
   }
 
-  /// Names and ports go along in gossip, which has little space. This many take at most 220 of its 512 bytes.
+  /// Names and ports go along in gossip, which has little space. This many take 220 of its 512 bytes, without their hosts.
   static let maximumCount = 10
   private static let maximumNameBytes = 15
 
@@ -36,6 +36,11 @@ extension ListenerSetting {
       throw UnusableValue(
         "\"\(name)\" is not a valid name of a listener",
         allowed: "use up to \(Self.maximumNameBytes) lower-case letters, digits and hyphens")
+    }
+    // Earlier releases take these for listeners with the node's own security.
+    guard ![KafkaListener.defaultName, KafkaListener.externalName].contains(name) else {
+      throw UnusableValue(
+        "the name \(name) is reserved for --kafka-port and --kafka-external-port", allowed: "choose another")
     }
     self.init(name: name, port: 0)
     do throws(UnusableValue) {

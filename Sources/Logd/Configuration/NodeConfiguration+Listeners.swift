@@ -70,7 +70,7 @@ extension NodeConfiguration {
       guard names.count(where: { $0 == listener.name }) == 1 else {
         throw ConfigurationError(
           origin: origin, problem: "two listeners have the name \(listener.name)",
-          allowed: "give each its own; those of --kafka-port and --kafka-external-port are default and external")
+          allowed: "give each its own")
       }
       if let (problem, allowed) = faultInSecurity(of: listener) ?? faultInAddress(of: listener) {
         throw ConfigurationError(origin: origin, problem: "listener \(listener.name): \(problem)", allowed: allowed)

@@ -100,9 +100,11 @@ struct MembershipService: Service {
     }
     if !more.isEmpty {
       logger.warning(
-        "this node's Kafka addresses do not fit into gossip: other members assume its gRPC host and their own ports",
-        metadata: ["what_to_do": "if those are wrong, use shorter names, or give the listeners an addresses-file"])
+        "this node's Kafka addresses do not fit into gossip, so other members miss some of its listeners",
+        metadata: ["what_to_do": "use shorter names, or give the listeners an addresses-file"])
     }
+    let essential = KafkaAddresses.essential(of: more)
+    do { return try await gossip.update(tags: tags.merging(essential) { own, _ in own }) } catch is TagsTooLong {}
     try await gossip.update(tags: tags)
   }
 

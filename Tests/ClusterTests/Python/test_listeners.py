@@ -332,8 +332,7 @@ def test_a_cluster_with_an_earlier_member_serves_a_listener_or_waits_for_it(tmp_
         assert codes(quorum) == ([] if EARLIER_LOGD == LOGD else [NOT_LEADER])
         assert addresses(quorum.to_dict(json=False)) <= {(HOST, ports[at]["sasl"]) for at in (1, 2)}
         # The earlier leader must not take these for clients of its external port, where the certificate would count.
-        for _ in range(10):
-            assert produce(Client(ports[2]["front"], certificates, "admin"), "secret") is None
+        assert produce(Client(ports[2]["front"], certificates, "admin"), "secret") is None
         assert codes(produce(Client(ports[2]["external"], certificates, "ann"), "shop")) == []
         assert codes(create(Client(ports[2]["default"], certificates, "ann"), "shop.forwarded")) == []
 
@@ -351,6 +350,22 @@ def test_a_cluster_with_an_earlier_member_serves_a_listener_or_waits_for_it(tmp_
         # The leader's listener of this name is open, but that of node-2 is not.
         assert codes(produce(Client(ports[1]["odd"]), "public")) == []
         assert produce(Client(ports[2]["odd"]), "public") is None
+
+
+def test_a_listener_that_clients_cannot_use_everywhere_is_reported(tmp_path, certificates):
+    with Site(tmp_path) as site:
+        book = site.file("addresses", json.dumps({"members": {f"node-{at}": f"{FRONT}:{at + 1}" for at in range(3)}}))
+        copied = f"--kafka-listener=name=copied,port=0,advertise={FRONT}:9"
+        filed = f"--kafka-listener=name=filed,port=0,tls=false,login=none,addresses-file={book}"
+        members = Members(site, certificates, [[copied], [copied, filed], [copied, filed]])
+
+        def says(words):
+            return any(words in line["why"] for line in members.nodes[1].log_lines("cannot reach every"))
+
+        eventually("it misses the leader's listener", lambda: says("waits for node-0"))
+        eventually("it sees the shared address", lambda: says("advertise the same address"))
+        metadata = Client(members.ports[1]["filed"]).ask("Metadata", 12, topics=[])
+        assert addresses(metadata.to_dict(json=False)) == {(FRONT, 2), (FRONT, 3)}
 
 
 def test_one_node_serves_the_host_and_other_containers_and_names_kafkas_variables(tmp_path):

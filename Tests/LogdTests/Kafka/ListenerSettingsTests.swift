@@ -27,8 +27,11 @@ import Testing
       .kafkaPort: "1", .kafkaAdvertise: "a:2", .kafkaExternalPort: "3", .kafkaAddressesFile: "f",
       .kafkaExternalCertificateFile: "x", .kafkaExternalKeyFile: "y",
     ]
-    let long = "name=default,port=1,advertise=a:2; name=external,port=3,addresses-file=f,cert-file=x,key-file=y"
-    #expect(try listeners(nil, Self.tokens.merging(short) { $1 }) == listeners(long, Self.tokens))
+    let long = "name=first,port=1,advertise=a:2; name=second,port=3,addresses-file=f,cert-file=x,key-file=y"
+    var expected = try listeners(long, Self.tokens)
+    expected[0].name = "default"
+    expected[1].name = "external"
+    #expect(try listeners(nil, Self.tokens.merging(short) { $1 }) == expected)
   }
 
   @Test(
@@ -57,7 +60,7 @@ import Testing
       ("name=a,port=1;name=b,port=1", [:], "listener b and listener a both ask for port 1"),
       ("name=a,port=8400", [:], "listener a and rpc-port both ask for port 8400"),
       ("name=a,port=1;name=a,port=2", [:], "two listeners have the name a"),
-      ("name=default,port=1", [.kafkaPort: "2"], "two listeners have the name default"),
+      ("name=default,port=1", [:], "is reserved"), ("name=external,port=1", [:], "is reserved"),
       ("name=a,port=1,name=b,port=2", [:], "has name twice"), ("port=1", [:], "lacks a name or a port"),
       ("name=A,port=1", [:], "not a valid name"), ("name=a,port=x", [:], "listener a: \"x\" is not a valid port"),
       ("PLAINTEXT://:9092", [:], "is not a field of a listener"),
