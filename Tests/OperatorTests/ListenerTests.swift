@@ -121,6 +121,18 @@ import Testing
     #expect(error?.description.hasPrefix("spec.kafka.listeners\(text)") == true)
   }
 
+  @Test func `One edit can hibernate a log, turn TLS on and add a listener with it`() async throws {
+    let cluster = InMemoryCluster()
+    let subject = OperatorUnderTest(
+      cluster, defaults: OperatorDefaults(image: "logd:test", settingsCheck: faultOfLogdSettings))
+    cluster.apply(spec: [:])
+    try await subject.settle()
+    let others: JSONValue = ["hibernated": true, "tls": ["mode": "Managed"], "settings": ["merge-rate": "1Mi"]]
+    cluster.apply(spec: Self.spec([Self.secure], others))
+    try await subject.settle()
+    #expect(cluster[.progLog, "log"]?.status["tlsMode"] == "Managed")
+  }
+
   private func report(_ names: [String], in cluster: InMemoryCluster) {
     cluster.serverState.withLock { state in
       for name in names { state.settings[ListenerReports.key(of: name)] = "tls=true,login=password" }

@@ -132,7 +132,8 @@ extension ObjectBuilder {
 
   /// The hosts at which clients may see the servers' own certificates, as they do until a listener has loaded its own.
   var listenerHosts: [String] {
-    listeners.filter(\.usesTLS).flatMap { listener in
+    // Somebody else's issuer may refuse a public name.
+    listeners.filter { $0.usesTLS && ($0.certificate == nil || inputs.tlsMode == .managed) }.flatMap { listener in
       listener.oneAddress.map { [$0.host] }
         ?? Self.forms(Names.listenerService(name, listener.name), identity.namespace)
     }

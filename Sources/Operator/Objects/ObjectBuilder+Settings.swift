@@ -13,10 +13,11 @@ extension ObjectBuilder {
 
   /// Refuses `spec.settings` and the listeners if logd would not start with them in these pods.
   func checkSettings() throws(InvalidSpec) {
-    // Hibernation is how the mode changes.
-    if !spec.isHibernated { try spec.checkListeners(with: inputs.tlsMode) }
-    guard !spec.settings.isEmpty, let check = defaults.settingsCheck else { return }
     var plain = self
+    // Hibernation is how the TLS mode changes, and no server starts during it.
+    if spec.isHibernated { plain.spec.kafka.listeners = [] }
+    try plain.spec.checkListeners(with: inputs.tlsMode)
+    guard !spec.settings.isEmpty, let check = defaults.settingsCheck else { return }
     plain.spec.settings = [:]
     let container = plain.container()
     let mounts = (container["volumeMounts"]?.array ?? []).compactMap { $0["mountPath"]?.string }

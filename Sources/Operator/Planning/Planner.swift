@@ -95,12 +95,12 @@ struct Planner: Sendable {
     builder.inputs.capabilities = observation.capabilities
     builder.inputs.tlsMode = Self.tlsMode(builder.spec, observation)
     builder.inputs.settingsVersion = Self.settingsVersion(builder.spec, observation)
-    try builder.checkSettings()
     builder.inputs.pendingListeners = Self.pendingListeners(spec, observation)
     let present = observation.statefulSet?.spec["replicas"]?.integer.map(Int.init) ?? 0
     let draft = Situation(builder: builder, observation: observation, cluster: cluster)
     // Hibernation promises to keep everything, so what would go with its pod is replaced first.
     if draft.hasDeletedClaims, draft.currentReplicas != 0 { builder.spec.isHibernated = false }
+    try builder.checkSettings()
     // The voters come first, so that the scheduler spreads them and no reader holds up the first start.
     if draft.recordedClusterID == nil, cluster.clusterIDs.isEmpty {
       builder.inputs.areReadersDeferred = spec.readers > 0
