@@ -20,11 +20,10 @@ struct StoredTemplate: Sendable, Hashable, Codable {
   /// The fingerprint of the StatefulSet that was applied with it.
   var applied: String? { annotations[Names.appliedAnnotation] }
 
-  /// The parts that choose the nodes, for voters and for readers.
+  /// The parts that choose the nodes.
   var placement: [JSONValue?] {
     let pod = template["spec"] ?? [:]
-    let readers = annotations[Names.readerPodsAnnotation].map(JSONValue.string)
-    return [pod["nodeSelector"], pod["tolerations"], pod[path: "affinity", "nodeAffinity"], readers]
+    return [pod["nodeSelector"], pod["tolerations"], pod[path: "affinity", "nodeAffinity"]]
   }
 }
 

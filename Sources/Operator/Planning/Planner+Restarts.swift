@@ -88,7 +88,7 @@ extension Planner {
         !situation.isFreeForNewClaim(ordinal)
       else { return nil }
       // The new template comes with the new volume, and may not suit the present one.
-      if let claim = situation.claim(ordinal), !claim.isBeingDeleted, whyReplaced(claim, ordinal, situation) != nil {
+      if let claim = situation.claim(ordinal), whyReplaced(claim, ordinal, situation) != nil {
         return nil
       }
       return (rank(pod.name, ordinal, cluster), pod, why)

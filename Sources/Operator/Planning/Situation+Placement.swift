@@ -58,10 +58,7 @@ extension Situation {
     }
     // Admission may add tolerations to each pod, which only the present pod shows. Those of its template do not last.
     let former = builder.inputs.fallback?.stored.template[path: "spec", "tolerations"]?.array ?? []
-    let isTemplateKnown =
-      hasWayBack || pod(ordinal)?.isInReaderSet == true
-      || pod(ordinal)?.labels[Names.revisionLabel] == statefulSet?.status["updateRevision"]?.string
-    let added = (pod(ordinal)?.spec["tolerations"]?.array ?? []).filter { isTemplateKnown && !former.contains($0) }
+    let added = (pod(ordinal)?.spec["tolerations"]?.array ?? []).filter { !former.contains($0) }
     settings.tolerations = .array((settings.tolerations?.array ?? []) + added)
     return settings
   }

@@ -29,8 +29,8 @@ extension Reconciler {
     let api = observer.api
     let volumes = try await observer.allKeptVolumes()?.filter { $0.log == key } ?? []
     logsWithVolumes[key] = !volumes.isEmpty
-    // No volume is given up by what a cache shows.
-    guard !volumes.isEmpty, try await api.get(.progLog, key) == nil else { return nil }
+    guard !volumes.isEmpty else { return nil }
+    // No volume is given up by the claims that a cache shows.
     let selector = "\(Names.instanceLabel)=\(key.name)"
     let claims = try await api.list(.persistentVolumeClaim, namespace: key.namespace, labelSelector: selector).items
     let names = claims.map(\.name).filter { $0.hasPrefix("\(Names.dataVolume)-") }

@@ -226,6 +226,20 @@ import Testing
     #expect(lab.cluster[.pod, "log-3"].map { $0.isReady && $0.spec["nodeSelector"] == nil } == true)
   }
 
+  @Test("a server goes back to a node that only admission's toleration lets it use")
+  func admittedToleration() async throws {
+    let lab = try await NodeLab()
+    for number in 0...3 { lab.editNode(number, ["spec": ["taints": [["key": "spot", "effect": "NoSchedule"]]]]) }
+    let admitted: JSONValue = ["spec": ["tolerations": [["key": "spot", "operator": "Exists"]]]]
+    for ordinal in 0...2 { lab.editPod(ordinal, admitted) }
+    try await beginTry(lab, ["image": "logd:none"])
+    lab.editPod(2, admitted)
+    lab.place(2, on: 2)
+    lab.setUnready(2)
+    try await missDeadline(lab)
+    #expect(lab.deletions == ["delete Pod log-2", "delete Pod log-2"])
+  }
+
   @Test("a node that is added late lets the change go on")
   func lateNode() async throws {
     let lab = try await NodeLab()
