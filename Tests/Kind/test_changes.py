@@ -121,9 +121,9 @@ def test_changes_that_fail_are_taken_back(create):
 
 
 def test_single_server(create):
+    kubectl("taint", "node", *workers(), "logs=true:NoSchedule")
     log = create(PINNED, replicas=1, tolerations=[dict(key="logs", operator="Exists")])
     pods = uids("pods")
-    kubectl("taint", "node", *workers(), "logs=true:NoSchedule")
     log.patch(rolloutDeadline=SHORT_DEADLINE, tolerations=[dict(key="lgos", operator="Exists")])
     assert "delete the pod" in log.reaches("Stalled", "RestartBlocked")
     assert uids("pods") == pods and not is_current()
@@ -161,14 +161,13 @@ def test_blocked_log_holds_up_no_other(create):
     for node in workers():
         on_node(node, f"ctr -n k8s.io images tag --force docker.io/{image} docker.io/{newer}")
     kubectl("cordon", log.nodes()["log-0"])
+    apply(describe("other", PINNED, replicas=1))
+    kubectl("wait", "plog/other", "--for=condition=Ready", "--timeout=5m")
+    # The pause gives the first turn to the log that is blocked.
+    kubectl("annotate", "plog", "other", "proglog.io/paused=true")
     set_default_image("newer")
     assert "is cordoned" in log.reaches("Degraded", "RestartBlocked")
-    apply(describe("other", PINNED, replicas=1))
-    eventually("the other log is ready", lambda: is_current("other"))
-    set_default_image("")
-    eventually("the other log has followed", lambda: get("plog", "other")["status"]["image"] == image)
-    set_default_image("newer")
-    log.reaches("Degraded", "RestartBlocked")
+    kubectl("annotate", "plog", "other", "proglog.io/paused-")
     eventually("the other log has the newer image", lambda: get("plog", "other")["status"]["image"] == newer)
     assert log.status()["image"] == image
     set_default_image("")
@@ -198,10 +197,11 @@ def test_replacement_in_a_used_zone_then_new_pool(create):
         log.settles(without=drained)
         assert log.nodes()["log-2"] == spare
         kubectl("label", "node", *workers(), f"{ZONE}-")
-        kubectl("label", "node", drained, "pool=new")
+        pool = set(workers()) - {used[0]}
+        kubectl("label", "node", *pool, "pool=new")
         kubectl("uncordon", drained)
         change(log, nodeSelector=NEW_POOL, storage=dict(storageClassName=OF_NEW_POOL))
-    assert set(log.nodes().values()) == {drained}
+    assert set(log.nodes().values()) == pool
     assert {claim["spec"]["storageClassName"] for claim in get("pvc")["items"]} == {OF_NEW_POOL}
 
 
