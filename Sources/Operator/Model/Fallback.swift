@@ -33,7 +33,7 @@ struct ConfigurationFile: Sendable, Hashable, Codable {
   var version: String?
 }
 
-/// What the servers ran with before a change of their pods, and go back to if one does not return.
+/// The template and settings from before a change of the pods. The servers go back to them if one does not return.
 ///
 /// It is an annotation of the log's ConfigMap until the change is applied. The ConfigMap is written before the
 /// StatefulSet, and outlasts one that is recreated for larger volumes.

@@ -110,7 +110,7 @@ extension ObjectBuilder {
     /// The settings for a server that is recreated while the template is kept: an older image may not know the newest
     /// settings.
     var settingsInForce: ConfigurationFile?
-    /// What the servers go back to if a change of their pods fails.
+    /// The servers go back to this if a change of their pods fails.
     var fallback: Fallback?
     /// Whether they are to go back now.
     var isTakenBack = false

@@ -105,7 +105,7 @@ extension Planner {
     failure.message =
       "Pod \(situation.podName(ordinal)) was not ready within spec.rolloutDeadline: "
       + (cause.hasSuffix(".") ? String(cause.dropLast()) : cause)
-    // What fails on a node would fail in other logs too. Room on the nodes is each log's own problem.
+    // A pod that fails on a node would fail in other logs too. Room on the nodes is each log's own problem.
     if isOperatorsChange, let pod = situation.pod(ordinal), pod.unschedulableSince == nil { failure.haltsOthers = true }
     return failure
   }

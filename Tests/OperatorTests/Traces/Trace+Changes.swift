@@ -2,7 +2,7 @@ import KubernetesClient
 
 @testable import Operator
 
-/// What a change of the pods asks of the scheduler. The operator cannot see any of it.
+/// The room that changed pods need from the scheduler. The operator cannot see any of it.
 enum TraceDemand: String, CaseIterable {
   /// No node will ever take the pod.
   case impossible
