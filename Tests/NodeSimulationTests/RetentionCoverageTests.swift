@@ -64,8 +64,8 @@ struct RetentionCoverageTests {
         "It says where a node is, and how it is reached": """
         data-dir node-name bind-addr rpc-port http-port http-values ops-port advertise-rpc-addr client-addresses-file
         advertise-gossip-addr kafka-port kafka-advertise kafka-listener kafka-external-port kafka-addresses-file
-        kafka-rack
-        kafka-racks-file kafka-follower-reads no-forwarding http-allowed-origins registry-port proxy-protocol-from
+        kafka-rack kafka-racks-file kafka-follower-reads no-forwarding http-allowed-origins registry-port
+        proxy-protocol-from
         """,
         "The simulation adds the members itself, and all are voters": "bootstrap start-join-addrs membership reader",
         "Logins and files of rules are not simulated, so users get their rights from ACLs": """

@@ -4,7 +4,7 @@ import socket
 import ssl
 import subprocess
 
-from cluster import SMALL_FILES, TIMEOUT, Logd, eventually, fixed_ports, tls_flags
+from cluster import SMALL_FILES, TIMEOUT, Logd, eventually, tls_flags
 from kafka_cluster import STEADY_LEADER, count_voters
 from kafka_probe import Exchange, build
 from kafka_support import run
@@ -69,16 +69,15 @@ class Members:
         self.certificates = certificates
         files = {"acl-model-file": MODEL, "acl-policy-file": "", "kafka-users-file": f"users: {{ann: {PASSWORD}}}"}
         common = [STEADY_LEADER, SMALL_FILES, *(f"--{name}={site.file(name, text)}" for name, text in files.items())]
-        ports = fixed_ports(3)
         self.nodes = []
         self.ports = []
-        for number, own in enumerate(ports):
+        for number in range(3):
             name = f"node-{number}"
-            start = f"--start-join-addrs={HOST}:{ports[0]['gossip']}" if number else "--bootstrap"
+            start = f"--start-join-addrs={HOST}:{self.nodes[0].ports['gossip']}" if number else "--bootstrap"
             arguments = [start, *common, *tls_flags(certificates, name), *flags[number]]
-            self.nodes.append(Logd(programs[number], site.folder, name, *arguments, ports=own))
-            site.callback(self.nodes[-1].kill)
-        for node in self.nodes:
+            node = Logd(programs[number], site.folder, name, *arguments)
+            self.nodes.append(node)
+            site.callback(node.kill)
             node.start()
             node.await_serving()
             (line,) = node.log_lines("serving Kafka's clients")
