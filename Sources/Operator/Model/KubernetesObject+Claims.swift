@@ -17,9 +17,11 @@ extension KubernetesObject {
   var providedBytes: UInt64 { awaitsProvider ? capacityBytes ?? 0 : requestedBytes }
 
   /// Whether the provider has said that it will never give the requested size. Kubernetes retries other failures.
-  var isSizeInfeasible: Bool {
+  var isSizeInfeasible: Bool { awaitsProvider && hasTerminalResizeError }
+
+  var hasTerminalResizeError: Bool {
     let state = status[path: "allocatedResourceStatuses", "storage"]?.string ?? ""
-    return awaitsProvider && ["Failed", "Infeasible"].contains(where: state.hasSuffix)
+    return ["Failed", "Infeasible"].contains(where: state.hasSuffix)
   }
 
   var movedPod: String? { metadata[path: "annotations", Names.movedAnnotation]?.string }

@@ -35,7 +35,7 @@ extension Planner {
     return result
   }
 
-  private func heldBack(_ step: Step, by blocker: String?) -> Step {
+  func heldBack(_ step: Step, by blocker: String?) -> Step {
     guard let blocker, !step.isWaiting, !step.isRefused else { return step }
     var step = step
     step.heldBackBy = step.heldBackBy ?? blocker

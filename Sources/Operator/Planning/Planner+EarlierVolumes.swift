@@ -14,11 +14,9 @@ extension Planner {
 
   /// Keeps a new StatefulSet from making claims while Kubernetes would bind a volume of an earlier log to one.
   func heldBackByEarlierVolumes(_ step: Step, _ situation: Situation) -> Step {
-    guard let reserved = situation.earlierVolumes.first(where: \.isReserved) else { return step }
-    var step = step
-    step.heldBackBy =
-      step.heldBackBy ?? "\(reserved.reference) of an earlier log must be out of its claims' reach first"
-    return step
+    let reserved = situation.earlierVolumes.first(where: \.isReserved)
+    return heldBack(
+      step, by: reserved.map { "\($0.reference) of an earlier log must be out of its claims' reach first" })
   }
 }
 

@@ -126,8 +126,9 @@ extension Planner {
     let nodes = situation.knownNodes.filter { node in
       let isAllowed = topologies.contains { term in
         (term["matchLabelExpressions"]?.array ?? []).allSatisfy { requirement in
-          let value = node.labels[requirement["key"]?.string ?? ""]
-          return value != nil && (requirement["values"]?.array ?? []).contains { $0.string == value }
+          NodeState.holds(
+            ["operator": "In", "values": requirement["values"] ?? []],
+            for: node.labels[requirement["key"]?.string ?? ""])
         }
       }
       return node.accepts(pod) && (topologies.isEmpty || isAllowed)

@@ -72,8 +72,7 @@ extension Situation {
 extension KubernetesObject {
   /// Versions of Kubernetes differ in how a claim reports this.
   fileprivate var hasFailedResize: Bool {
-    let state = status[path: "allocatedResourceStatuses", "storage"]?.string ?? ""
-    return ["Failed", "Infeasible"].contains(where: state.hasSuffix)
+    hasTerminalResizeError
       || ["ControllerResizeError", "NodeResizeError"].contains { condition($0)?["status"] == "True" }
   }
 }
