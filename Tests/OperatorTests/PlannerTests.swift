@@ -84,6 +84,9 @@ import Testing
     #expect(transcript() == ["wait for Pod log-0 (PodNotReady)"])
     cluster.runControllers()
     #expect(transcript() == ["change ConfigMap log-config (Outdated)"], "the former template is no longer needed")
+    subject.sync()
+    try await subject.reconcile()
+    #expect(transcript() == [])
   }
 
   @Test("a setting of the Services restarts no pod")
