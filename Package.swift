@@ -35,9 +35,6 @@ let hotSettings: [SwiftSetting] =
   // Through the frontend, to come after the script's -Onone.
   + (chosenTargets != nil && !buildsRelease ? [.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"])] : [])
 
-/// The operator has no hot path, so a release compiles it for size. That keeps the image within its limit.
-let smallSettings: [SwiftSetting] = swiftSettings + (buildsRelease ? [.unsafeFlags(["-Xfrontend", "-Osize"])] : [])
-
 /// The executables, each a few lines in Sources/Programs around libraries. Our scripts build `proglog`, which is all three in one file.
 let programs: [(product: String, target: String, libraries: [Target.Dependency])] = [
   ("logd", "LogdMain", ["Logd"]),
@@ -49,7 +46,7 @@ let programs: [(product: String, target: String, libraries: [Target.Dependency])
 let programTargets: [Target] = programs.map {
   .executableTarget(
     name: $0.target, dependencies: $0.libraries + ["CEmptyICUData", "CNumericHosts", "CProcessStart"],
-    path: "Sources/Programs/\($0.target)", swiftSettings: swiftSettings)
+    path: "Sources/Programs/\($0.target)")
 }
 
 /// Generated code follows its generator's taste, not ours.
@@ -116,15 +113,14 @@ let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
 ]
 
 let fuzzTargets: [Target] =
-  [.target(name: "FuzzSupport", path: "Fuzzing/Support", swiftSettings: swiftSettings)]
+  [.target(name: "FuzzSupport", path: "Fuzzing/Support")]
   + (buildsFuzzers
     ? [
-      .target(name: "FuzzDriver", dependencies: ["FuzzSupport"], path: "Fuzzing/Driver", swiftSettings: swiftSettings)
+      .target(name: "FuzzDriver", dependencies: ["FuzzSupport"], path: "Fuzzing/Driver")
     ]
       + fuzzers.map { folder, dependencies in
         .executableTarget(
-          name: "Fuzz\(folder)", dependencies: ["FuzzDriver", "FuzzSupport"] + dependencies, path: "Fuzzing/\(folder)",
-          swiftSettings: swiftSettings)
+          name: "Fuzz\(folder)", dependencies: ["FuzzDriver", "FuzzSupport"] + dependencies, path: "Fuzzing/\(folder)")
       }
     : [
       .testTarget(
@@ -135,8 +131,7 @@ let fuzzTargets: [Target] =
           "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "RecordCompression", "ReplicatedState", "S3", "Schemas",
           "Telemetry", asn1, x509, nioCore, nioEmbedded, nioHTTP2, nioHPACK, logging, swiftProtobuf, grpcCore,
         ] + serverTargets, path: "Fuzzing",
-        exclude: ["Corpus", "Driver", "Support"] + fuzzers.map { "\($0.folder)/Fuzzer.swift" },
-        swiftSettings: swiftSettings)
+        exclude: ["Corpus", "Driver", "Support"] + fuzzers.map { "\($0.folder)/Fuzzer.swift" })
     ])
 
 let traceTargets: [Target] =
@@ -228,45 +223,42 @@ let indirectLibraries: [Library] = [
 let allTargets: [Target] =
   [
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
-    .target(name: "Compression", dependencies: ["CZlib", nioCore], swiftSettings: swiftSettings),
+    .target(name: "Compression", dependencies: ["CZlib", nioCore]),
     // The codecs of Kafka's clients, by their own libraries.
     .systemLibrary(name: "CRecordCodecs", providers: [.apt(["libsnappy-dev", "liblz4-dev", "libzstd-dev"])]),
-    .target(name: "RecordCompression", dependencies: ["CRecordCodecs", nioCore], swiftSettings: swiftSettings),
+    .target(name: "RecordCompression", dependencies: ["CRecordCodecs", nioCore]),
     .target(name: "CCommitLog"),
     // Subscriptions by pattern are in RE2's syntax, and Swift's own Regex backtracks.
     .target(name: "CRE2", linkerSettings: [.linkedLibrary("re2")]),
-    .target(name: "PlantedFaults", swiftSettings: swiftSettings),
+    .target(name: "PlantedFaults"),
     .target(
       name: "LogFormat", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
       swiftSettings: hotSettings),
     .target(
-      name: "ReplicatedState", dependencies: ["Basics", "LogFormat", nioCore], swiftSettings: swiftSettings),
+      name: "ReplicatedState", dependencies: ["Basics", "LogFormat", nioCore]),
     .target(
       name: "CommitLog",
-      dependencies: ["CCommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, collections],
-      swiftSettings: swiftSettings),
+      dependencies: ["CCommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, collections]),
     // Backups in object storage, and the way back from them.
     .target(
       name: "Archive",
       dependencies: [
         "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicatedState", nioCore, nioPosix,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .target(
       name: "S3",
       dependencies: [
         "Archive", "Basics", "LogFormat", "ReplicatedState", "Subprocesses", nioCore, nioPosix, nioHTTP1, nioSSL,
         crypto,
         asyncHTTPClient,
-      ], swiftSettings: swiftSettings),
-    .target(name: "KafkaProtocol", dependencies: [nioCore], swiftSettings: swiftSettings),
+      ]),
+    .target(name: "KafkaProtocol", dependencies: [nioCore]),
     // Reads from a Kafka cluster, for mirrors.
     .target(
       name: "KafkaClient",
       dependencies: [
         "Basics", "Certificates", "KafkaProtocol", nioCore, nioPosix, nioSSL, crypto, cryptoExtras, asn1, x509,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .target(
       name: "Raft", dependencies: ["Basics", "LogFormat", nioCore, collections],
       swiftSettings: hotSettings),
@@ -277,72 +269,65 @@ let allTargets: [Target] =
       dependencies: [
         "ProgLogAPI", "Compression", nioCore, nioPosix, nioHTTP1, nioHTTP2, nioHPACK, nioSSL, swiftProtobuf, logging,
         tracing,
-      ], swiftSettings: swiftSettings),
+      ]),
     .target(
       name: "ProgLogClient",
       dependencies: [
         "Basics", "Certificates", "ProgLogAPI", grpcCore, grpcProtobuf, grpcTransport, swiftProtobuf, collections,
         nioCore, x509, tracing,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .target(
       name: "Gossip",
-      dependencies: ["Basics", "Compression", nioCore, nioPosix, crypto, collections, logging, metrics],
-      swiftSettings: swiftSettings),
+      dependencies: ["Basics", "Compression", nioCore, nioPosix, crypto, collections, logging, metrics]),
     .target(
       name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, cryptoExtras, x509, asn1],
       swiftSettings: hotSettings),
     // Utilities that several targets need and no library has: files, addresses, random numbers.
-    .target(name: "Basics", dependencies: [nioCore], swiftSettings: swiftSettings),
-    .target(name: "Subprocesses", swiftSettings: swiftSettings),
-    .target(name: "Authorization", dependencies: ["Basics"], swiftSettings: swiftSettings),
-    .target(name: "Telemetry", dependencies: ["Basics", logging, metrics, tracing], swiftSettings: swiftSettings),
+    .target(name: "Basics", dependencies: [nioCore]),
+    .target(name: "Subprocesses"),
+    .target(name: "Authorization", dependencies: ["Basics"]),
+    .target(name: "Telemetry", dependencies: ["Basics", logging, metrics, tracing]),
     // The decisions of the schema registry.
     .target(
       name: "RegistryCore",
-      dependencies: ["Basics", "LogFormat", "PlantedFaults", "ReplicatedState", "Schemas", nioCore, crypto],
-      swiftSettings: swiftSettings),
+      dependencies: ["Basics", "LogFormat", "PlantedFaults", "ReplicatedState", "Schemas", nioCore, crypto]),
     // The way of spans to a collector or a file.
     .target(
       name: "TraceExport",
       dependencies: [
         "Basics", "Compression", "Telemetry", tracing, logging, metrics, grpcCore, grpcTransport, asyncHTTPClient,
         nioCore, nioHTTP1, nioSSL, serviceLifecycle,
-      ], swiftSettings: swiftSettings),
+      ]),
     .target(
       name: "KubernetesClient",
       dependencies: [
         "Basics", "ConfigFiles", "Subprocesses", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, yams, logging,
         metrics, tracing,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     // Files of settings that may change while a node runs.
-    .target(name: "ConfigFiles", dependencies: ["Basics", yams], swiftSettings: swiftSettings),
+    .target(name: "ConfigFiles", dependencies: ["Basics", yams]),
     // JSON Web Tokens of an identity provider, and its keys.
     .target(
       name: "BearerTokens",
       dependencies: [
         "Authorization", "Basics", jwtKit, crypto, nioCore, logging, metrics,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     // A replica's interfaces to the layers above it and to its machine.
     .target(
       name: "ReplicaInterface",
       dependencies: [
         "Basics", "CommitLog", "ConfigFiles", "LogFormat", "Raft", "ReplicatedState", "Telemetry", nioCore,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     // The replica, and its work on files; no sockets, protobuf or settings.
     .target(
       name: "Replication",
       dependencies: [
         "Archive", "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState",
         "Telemetry", nioCore, nioPosix, collections, logging, metrics, tracing,
-      ], swiftSettings: swiftSettings),
+      ]),
     .target(
       name: "GroupProtocols",
-      dependencies: ["Basics", "KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, heap],
-      swiftSettings: swiftSettings),
+      dependencies: ["Basics", "KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, heap]),
     // Every rule that does not depend on the protocol.
     .target(
       name: "Broker",
@@ -351,36 +336,33 @@ let allTargets: [Target] =
         "Authorization", "Basics", "CRE2", "Certificates", "CommitLog", "ConfigFiles", "GroupProtocols",
         "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState", "Telemetry",
         nioCore, collections, logging, metrics, tracing, yams,
-      ], swiftSettings: swiftSettings),
+      ]),
     // Code shared by a node's ports: TLS, and frames behind a length.
     .target(
-      name: "Transport", dependencies: ["Basics", "Certificates", nioCore, nioTLS, logging, metrics],
-      swiftSettings: swiftSettings),
+      name: "Transport", dependencies: ["Basics", "Certificates", nioCore, nioTLS, logging, metrics]),
     // Connections between nodes.
     .target(
       name: "Peers",
       dependencies: [
         "Basics", "Certificates", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Transport",
         nioCore, nioPosix, logging, metrics,
-      ], swiftSettings: swiftSettings),
+      ]),
     // Passes calls and connections from any member on to the leader; no sockets of its own.
     .target(
       name: "Forwarding",
       dependencies: [
         "Authorization", "Basics", "Broker", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "Transport",
         nioCore, logging, metrics,
-      ], swiftSettings: swiftSettings),
+      ]),
     // Copies topics from a Kafka cluster with their offsets; no sockets of its own.
     .target(
       name: "Mirror",
       dependencies: [
         "CommitLog", "KafkaClient", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore,
-      ], swiftSettings: swiftSettings
-    ),
+      ]),
     // The values of mirrors as gRPC's messages, for the server and for the copier.
     .target(
-      name: "MirrorMessages", dependencies: ["LogFormat", "ProgLogAPI", "ReplicatedState", nioCore, swiftProtobuf],
-      swiftSettings: swiftSettings),
+      name: "MirrorMessages", dependencies: ["LogFormat", "ProgLogAPI", "ReplicatedState", nioCore, swiftProtobuf]),
     // The three servers of protocols. They decode, call the broker and encode.
     .target(
       name: "KafkaServer",
@@ -389,7 +371,7 @@ let allTargets: [Target] =
         "GroupProtocols", "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "RecordCompression",
         "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto, algorithms,
         collections, logging, metrics, tracing, serviceLifecycle, yams,
-      ], swiftSettings: swiftSettings),
+      ]),
     .target(
       name: "GRPCServices",
       dependencies: [
@@ -398,8 +380,8 @@ let allTargets: [Target] =
         "GroupProtocols", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
         "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
         tracing,
-      ], swiftSettings: swiftSettings),
-    .target(name: "HTTPServing", dependencies: [nioCore, logging, hummingbird], swiftSettings: swiftSettings),
+      ]),
+    .target(name: "HTTPServing", dependencies: [nioCore, logging, hummingbird]),
     .target(
       name: "HTTPAPI",
       dependencies: [
@@ -407,13 +389,12 @@ let allTargets: [Target] =
         "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "Forwarding",
         "GroupProtocols", "LogFormat", "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore,
         logging, tracing, serviceLifecycle, hummingbird,
-      ], resources: [.embedInCode("openapi.yaml")], swiftSettings: swiftSettings),
+      ], resources: [.embedInCode("openapi.yaml")]),
     .target(
       name: "Schemas",
       dependencies: [
         "Basics", "CRE2", "Telemetry", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, swiftProtobuf,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .systemLibrary(name: "CMalloc"),
     // Settings, membership and wiring.
     .target(
@@ -425,7 +406,7 @@ let allTargets: [Target] =
         "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "RegistryCore", "ReplicaInterface", "ReplicatedState",
         "Replication", "S3", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf, argumentParser,
         logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient, nioHTTP1, nioSSL,
-      ], swiftSettings: swiftSettings),
+      ]),
     // The page of `logctl console`, and the answers to its calls.
     .target(
       name: "WebConsole",
@@ -440,7 +421,7 @@ let allTargets: [Target] =
         "history.js",
         "mirrors.js", "plot.js", "produce.js", "queues.js", "record.js", "records.js", "scan.js", "schemas.js",
         "settings.js", "table.js", "topics.js", "transactions.js", "trend.js",
-      ].map { .embedInCode("Web/\($0)") }, swiftSettings: swiftSettings),
+      ].map { .embedInCode("Web/\($0)") }),
     .target(
       name: "Logctl",
       dependencies: [
@@ -449,7 +430,7 @@ let allTargets: [Target] =
         "KubernetesClient", "LogFormat", "Mirror", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "Raft",
         "RegistryCore", "ReplicatedState", "S3", "Schemas", "Subprocesses", "Telemetry", "TraceExport", "WebConsole",
         nioCore, argumentParser, logging, tracing, yams,
-      ], swiftSettings: swiftSettings),
+      ]),
     .target(
       name: "Operator",
       dependencies: [
@@ -457,7 +438,7 @@ let allTargets: [Target] =
         "TraceExport", "ConfigFiles", "HTTPServing",
         "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", crypto, x509,
         argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
-      ], swiftSettings: smallSettings),
+      ]),
     .target(name: "CEmptyICUData"),
     .target(name: "CNumericHosts"),
     .target(name: "CProcessStart"),
@@ -470,14 +451,11 @@ let allTargets: [Target] =
         nioPosix, unixSignals,
       ],
       path: "Benchmarks",
-      exclude: ["Python", "CAllocationCounter", "CloudVolume", "EchoServer", "Go", "KafkaLoad", "README.md"],
-      swiftSettings: swiftSettings
-    ),
+      exclude: ["Python", "CAllocationCounter", "CloudVolume", "EchoServer", "Go", "KafkaLoad", "README.md"]),
     // Linked, it counts the allocations of its program.
     .target(name: "CAllocationCounter", path: "Benchmarks/CAllocationCounter"),
     .executableTarget(
-      name: "EchoServer", dependencies: ["RPCServer", nioCore, nioPosix, logging], path: "Benchmarks/EchoServer",
-      swiftSettings: swiftSettings),
+      name: "EchoServer", dependencies: ["RPCServer", nioCore, nioPosix, logging], path: "Benchmarks/EchoServer"),
     // The world in one process, drawn from a seed: a disk that fails as planned, and what runs on it.
     .target(
       name: "SimulatorCore",
@@ -486,22 +464,21 @@ let allTargets: [Target] =
     .target(
       name: "LogSimulator",
       dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "SimulatorCore", "TestSupport", nioCore],
-      path: "Sources/Simulators/LogSimulator", swiftSettings: swiftSettings),
+      path: "Sources/Simulators/LogSimulator"),
     .target(
       name: "MergeSimulator",
       dependencies: [
         "Archive", "CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "SimulatorCore", "TestSupport",
         nioCore,
-      ], path: "Sources/Simulators/MergeSimulator", swiftSettings: swiftSettings),
+      ], path: "Sources/Simulators/MergeSimulator"),
     .target(
       name: "RaftSimulator",
       dependencies: [
         "Basics", "CommitLog", "LogFormat", "Raft", "ReplicatedState", "Replication", "SimulatorCore", nioCore,
         collections,
-      ], path: "Sources/Simulators/RaftSimulator", swiftSettings: swiftSettings),
+      ], path: "Sources/Simulators/RaftSimulator"),
     .target(
-      name: "GossipSimulator", dependencies: ["Gossip", "SimulatorCore"], path: "Sources/Simulators/GossipSimulator",
-      swiftSettings: swiftSettings),
+      name: "GossipSimulator", dependencies: ["Gossip", "SimulatorCore"], path: "Sources/Simulators/GossipSimulator"),
     // The code of whole nodes in that world, with Kafka's clients.
     .target(
       name: "NodeSimulation",
@@ -511,148 +488,131 @@ let allTargets: [Target] =
         "RegistryCore", "ReplicaInterface", "ReplicatedState", "Replication", "Schemas", "SimulatorCore", "TestSupport",
         "Transport", nioCore,
         collections, logging,
-      ], path: "Sources/Simulators/NodeSimulation", swiftSettings: swiftSettings),
+      ], path: "Sources/Simulators/NodeSimulation"),
     .executableTarget(
       name: "Simulate",
       dependencies: [
         "Gossip", "GossipSimulator", "LogFormat", "LogSimulator", "MergeSimulator", "NodeSimulation", "PlantedFaults",
         "Raft", "RaftSimulator", "SimulatorCore", "TestSupport", argumentParser,
-      ], path: "Sources/Simulators/Simulate",
-      swiftSettings: swiftSettings),
+      ], path: "Sources/Simulators/Simulate"),
     // Shared test helpers: processes, directories, seeds.
-    .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: swiftSettings),
+    .target(name: "TestSupport", path: "Tests/TestSupport"),
     .testTarget(
-      name: "RaftTests", dependencies: ["Basics", "LogFormat", "Raft", "TestSupport", nioCore], exclude: ["Golden"],
-      swiftSettings: swiftSettings),
+      name: "RaftTests", dependencies: ["Basics", "LogFormat", "Raft", "TestSupport", nioCore], exclude: ["Golden"]),
     .testTarget(
-      name: "CompressionTests", dependencies: ["Compression", "CRecordCodecs", "RecordCompression", nioCore],
-      swiftSettings: swiftSettings),
+      name: "CompressionTests", dependencies: ["Compression", "CRecordCodecs", "RecordCompression", nioCore]),
     .testTarget(
       name: "CommitLogTests",
       dependencies: [
         "CCommitLog", "CommitLog", "Compression", "LogFormat", "PlantedFaults", "RecordCompression", "ReplicatedState",
         "TestSupport", nioCore,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "GossipTests",
       dependencies: [
         "Basics", "Gossip", "GossipSimulator", "TestSupport", nioCore, nioPosix, nioEmbedded, logging, crypto,
         metricsTestKit,
-      ], swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "CertificatesTests",
-      dependencies: ["Basics", "Certificates", "TestSupport", nioCore, nioPosix, nioSSL, nioTLS, crypto, x509, asn1],
-      swiftSettings: swiftSettings),
+      dependencies: ["Basics", "Certificates", "TestSupport", nioCore, nioPosix, nioSSL, nioTLS, crypto, x509, asn1]),
     .testTarget(
       name: "ArchiveTests",
       dependencies: [
         "Archive", "CommitLog", "LogFormat", "ReplicatedState", "S3", "TestSupport", nioCore, nioHTTP1, nioPosix,
       ],
-      exclude: ["Golden"],
-      swiftSettings: swiftSettings),
+      exclude: ["Golden"]),
     .testTarget(
       name: "KafkaClientTests",
-      dependencies: ["Basics", "KafkaClient", "KafkaProtocol", "TestSupport", nioCore, nioPosix, nioSSL, crypto],
-      swiftSettings: swiftSettings),
+      dependencies: ["Basics", "KafkaClient", "KafkaProtocol", "TestSupport", nioCore, nioPosix, nioSSL, crypto]),
     .testTarget(
       name: "MirrorTests",
       dependencies: [
         "Compression", "KafkaClient", "KafkaProtocol", "LogFormat", "Mirror", "ReplicaInterface",
         "ReplicatedState", "TestSupport", nioCore,
-      ],
-      swiftSettings: swiftSettings),
-    .testTarget(name: "SchemasTests", dependencies: ["Schemas", "TestSupport"], swiftSettings: swiftSettings),
+      ]),
+    .testTarget(name: "SchemasTests", dependencies: ["Schemas", "TestSupport"]),
     // All tests are linked into one program, so one target brings this for all. The scripts set their own limits.
     .target(name: "CTestDefaults", path: "Tests/CTestDefaults"),
     .testTarget(
-      name: "BasicsTests", dependencies: ["Basics", "TestSupport"] + (chosenTargets == nil ? ["CTestDefaults"] : []),
-      swiftSettings: swiftSettings),
+      name: "BasicsTests", dependencies: ["Basics", "TestSupport"] + (chosenTargets == nil ? ["CTestDefaults"] : [])),
     .testTarget(
-      name: "AuthorizationTests", dependencies: ["Authorization", "Basics", "TestSupport"], swiftSettings: swiftSettings
-    ),
+      name: "AuthorizationTests", dependencies: ["Authorization", "Basics", "TestSupport"]),
     .testTarget(
       name: "SimulationTests",
       dependencies: [
         "Archive", "CommitLog", "LogFormat", "LogSimulator", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
         "ReplicatedState", "SimulatorCore", "TestSupport", nioCore,
-      ], swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "NodeSimulationTests",
       dependencies: [
         "Broker", "CommitLog", "KafkaProtocol", "LogFormat", "NodeSimulation", "PlantedFaults", "Raft",
         "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "DamageTests",
       dependencies: [
         "Archive", "Broker", "CommitLog", "LogFormat", "Logctl", "MergeSimulator", "NodeSimulation", "Raft",
         "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore, argumentParser,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "RPCServerTests",
       dependencies: [
         "Compression", "ProgLogAPI", "RPCServer", "TestSupport", nioCore, nioPosix, nioEmbedded, nioHTTP1, nioHTTP2,
         nioHPACK, nioTLS, nioSSL, grpcCore, grpcTransport, swiftProtobuf, logging, tracing,
-      ], exclude: ["Go", "Python"], swiftSettings: swiftSettings),
+      ], exclude: ["Go", "Python"]),
     .testTarget(
       name: "TelemetryTests",
       dependencies: [
         "RPCServer", "Telemetry", "TestSupport", "TraceExport", logging, metrics, tracing, hummingbird, nioCore,
         nioPosix, swiftProtobuf,
-      ], swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "ProgLogClientTests",
       dependencies: [
         "ProgLogClient", "ProgLogAPI", "RPCServer", "TestSupport", nioCore, nioPosix, nioSSL, swiftProtobuf, logging,
         tracing, inMemoryTracing,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "KubernetesClientTests",
       dependencies: [
         "Basics", "KubernetesClient", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, tracing,
         inMemoryTracing,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "BearerTokensTests",
-      dependencies: ["Authorization", "BearerTokens", "TestSupport", nioCore, nioPosix, crypto, cryptoExtras, logging],
-      swiftSettings: swiftSettings),
+      dependencies: ["Authorization", "BearerTokens", "TestSupport", nioCore, nioPosix, crypto, cryptoExtras, logging]),
     .testTarget(
       name: "TransportTests",
       dependencies: [
         "Basics", "LogFormat", "ReplicatedState", "TestSupport", "Transport", nioCore, nioPosix, nioEmbedded, logging,
-      ], swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "ReplicaTests",
       dependencies: [
         "Basics", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "Telemetry",
         nioCore, nioPosix, logging, tracing,
-      ], swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "GroupProtocolsTests",
-      dependencies: ["Basics", "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore],
-      swiftSettings: swiftSettings),
+      dependencies: ["Basics", "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore]),
     .testTarget(
       name: "BrokerTests",
       dependencies: [
         "Authorization", "Broker", "CommitLog", "ConfigFiles", "GroupProtocols", "KafkaProtocol", "LogFormat", "Raft",
         "RegistryCore", "ReplicaInterface", "ReplicatedState", "Schemas", "TestSupport", nioCore,
-      ], swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "KafkaServerTests",
       dependencies: [
         "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "ConfigFiles", "GroupProtocols",
         "KafkaProtocol", "KafkaServer", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "TestSupport",
         nioCore,
-      ], swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "HTTPAPITests",
-      dependencies: ["Broker", "HTTPAPI", "LogFormat", "ReplicaInterface", "ReplicatedState", nioCore, nioEmbedded],
-      swiftSettings: swiftSettings),
+      dependencies: ["Broker", "HTTPAPI", "LogFormat", "ReplicaInterface", "ReplicatedState", nioCore, nioEmbedded]),
     .testTarget(
       name: "LogdTests",
       dependencies: [
@@ -660,35 +620,35 @@ let allTargets: [Target] =
         "LogFormat", "Logctl", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "ReplicatedState", "Telemetry",
         "TestSupport", nioCore, nioPosix, nioEmbedded, swiftProtobuf, grpcCore, grpcTransport, logging, tracing,
         serviceLifecycle, crypto, cryptoExtras,
-      ] + serverTargets, exclude: ["Peers/Golden"],
-      swiftSettings: swiftSettings),
+      ] + serverTargets, exclude: ["Peers/Golden"]),
     .testTarget(
-      name: "WebConsoleTests", dependencies: ["ProgLogAPI", "ProgLogClient", "Schemas", "TestSupport", "WebConsole"],
-      swiftSettings: swiftSettings),
+      name: "WebConsoleTests", dependencies: ["ProgLogAPI", "ProgLogClient", "Schemas", "TestSupport", "WebConsole"]),
     .testTarget(
       name: "LogctlTests",
       dependencies: [
         "Authorization", "Basics", "Certificates", "CommitLog", "KubernetesClient", "LogFormat", "Logctl", "ProgLogAPI",
         "ProgLogClient", "Raft", "TestSupport", nioCore, grpcCore, argumentParser,
-      ],
-      swiftSettings: swiftSettings),
+      ]),
     .testTarget(
       name: "OperatorTests",
       dependencies: [
         "Basics", "GroupProtocols", "Operator", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization",
         "LogFormat", "Logd", "Telemetry", "TestSupport", hummingbird, nioCore, nioPosix,
         x509, argumentParser, logging, metrics, tracing, serviceLifecycle, yams,
-      ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : []), swiftSettings: swiftSettings),
+      ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : [])),
     // Real processes on loopback.
     .testTarget(
       name: "ClusterTests",
       dependencies: ["Archive", "LogFormat", "Logd", "ProgLogAPI", "ProgLogClient", "S3", "TestSupport", nioCore],
-      exclude: ["Go", "Golden", "KafkaPrograms", "Python"], swiftSettings: swiftSettings),
+      exclude: ["Go", "Golden", "KafkaPrograms", "Python"]),
     // A real API server, real pods; run by `make test-system` with a cluster.
     .testTarget(
-      name: "KubernetesTests", dependencies: ["KubernetesClient", "LogFormat", "TestSupport", logging],
-      swiftSettings: swiftSettings),
+      name: "KubernetesTests", dependencies: ["KubernetesClient", "LogFormat", "TestSupport", logging]),
   ] + programTargets + fuzzTargets + traceTargets
+
+for target in allTargets where target.type != .system && target.swiftSettings == nil {
+  target.swiftSettings = swiftSettings
+}
 
 /// The named targets and all that they depend on.
 func targets(neededBy names: [String], among all: [Target]) -> [Target] {
