@@ -46,7 +46,7 @@ format: ## Format the Swift and Python code in place
 lint: deps ## Check format, generated files, charts and scripts
 	@hack/lint
 
-proto: ## Generate Sources/ProgLogAPI/Generated from Proto/
+proto: ## Generate Sources/Formats/ProgLogAPI/Generated from Proto/
 	@hack/generate-protos
 
 manifests: ## Generate manifests/, the chart's resource definitions and their reference page from their sources

@@ -220,431 +220,493 @@ let indirectLibraries: [Library] = [
   Library("apple/swift-system", "1.8.1", product: "SystemPackage"),
 ]
 
-let allTargets: [Target] =
-  [
-    .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
-    .target(name: "Compression", dependencies: ["CZlib", nioCore]),
-    // The codecs of Kafka's clients, by their own libraries.
-    .systemLibrary(name: "CRecordCodecs", providers: [.apt(["libsnappy-dev", "liblz4-dev", "libzstd-dev"])]),
-    .target(name: "RecordCompression", dependencies: ["CRecordCodecs", nioCore]),
-    .target(name: "CCommitLog"),
-    // Subscriptions by pattern are in RE2's syntax, and Swift's own Regex backtracks.
-    .target(name: "CRE2", linkerSettings: [.linkedLibrary("re2")]),
-    .target(name: "PlantedFaults"),
-    .target(
-      name: "LogFormat", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
-      swiftSettings: hotSettings),
-    .target(
-      name: "ReplicatedState", dependencies: ["Basics", "LogFormat", nioCore]),
-    .target(
-      name: "CommitLog",
-      dependencies: ["CCommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, collections]),
-    // Backups in object storage, and the way back from them.
-    .target(
-      name: "Archive",
-      dependencies: [
-        "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicatedState", nioCore, nioPosix,
-      ]),
-    .target(
-      name: "S3",
-      dependencies: [
-        "Archive", "Basics", "LogFormat", "ReplicatedState", "Subprocesses", nioCore, nioPosix, nioHTTP1, nioSSL,
-        crypto,
-        asyncHTTPClient,
-      ]),
-    .target(name: "KafkaProtocol", dependencies: [nioCore]),
-    // Reads from a Kafka cluster, for mirrors.
-    .target(
-      name: "KafkaClient",
-      dependencies: [
-        "Basics", "Certificates", "KafkaProtocol", nioCore, nioPosix, nioSSL, crypto, cryptoExtras, asn1, x509,
-      ]),
-    .target(
-      name: "Raft", dependencies: ["Basics", "LogFormat", nioCore, collections],
-      swiftSettings: hotSettings),
-    .target(
-      name: "ProgLogAPI", dependencies: [swiftProtobuf, grpcCore, grpcProtobuf], swiftSettings: generatedSettings),
-    .target(
-      name: "RPCServer",
-      dependencies: [
-        "ProgLogAPI", "Compression", nioCore, nioPosix, nioHTTP1, nioHTTP2, nioHPACK, nioSSL, swiftProtobuf, logging,
-        tracing,
-      ]),
-    .target(
-      name: "ProgLogClient",
-      dependencies: [
-        "Basics", "Certificates", "ProgLogAPI", grpcCore, grpcProtobuf, grpcTransport, swiftProtobuf, collections,
-        nioCore, x509, tracing,
-      ]),
-    .target(
-      name: "Gossip",
-      dependencies: ["Basics", "Compression", nioCore, nioPosix, crypto, collections, logging, metrics]),
-    .target(
-      name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, cryptoExtras, x509, asn1],
-      swiftSettings: hotSettings),
-    // Utilities that several targets need and no library has: files, addresses, random numbers.
-    .target(name: "Basics", dependencies: [nioCore]),
-    .target(name: "Subprocesses"),
-    .target(name: "Authorization", dependencies: ["Basics"]),
-    .target(name: "Telemetry", dependencies: ["Basics", logging, metrics, tracing]),
-    // The decisions of the schema registry.
-    .target(
-      name: "RegistryCore",
-      dependencies: ["Basics", "LogFormat", "PlantedFaults", "ReplicatedState", "Schemas", nioCore, crypto]),
-    // The way of spans to a collector or a file.
-    .target(
-      name: "TraceExport",
-      dependencies: [
-        "Basics", "Compression", "Telemetry", tracing, logging, metrics, grpcCore, grpcTransport, asyncHTTPClient,
-        nioCore, nioHTTP1, nioSSL, serviceLifecycle,
-      ]),
-    .target(
-      name: "KubernetesClient",
-      dependencies: [
-        "Basics", "ConfigFiles", "Subprocesses", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, yams, logging,
-        metrics, tracing,
-      ]),
-    // Files of settings that may change while a node runs.
-    .target(name: "ConfigFiles", dependencies: ["Basics", yams]),
-    // JSON Web Tokens of an identity provider, and its keys.
-    .target(
-      name: "BearerTokens",
-      dependencies: [
-        "Authorization", "Basics", jwtKit, crypto, nioCore, logging, metrics,
-      ]),
-    // A replica's interfaces to the layers above it and to its machine.
-    .target(
-      name: "ReplicaInterface",
-      dependencies: [
-        "Basics", "CommitLog", "ConfigFiles", "LogFormat", "Raft", "ReplicatedState", "Telemetry", nioCore,
-      ]),
-    // The replica, and its work on files; no sockets, protobuf or settings.
-    .target(
-      name: "Replication",
-      dependencies: [
-        "Archive", "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState",
-        "Telemetry", nioCore, nioPosix, collections, logging, metrics, tracing,
-      ]),
-    .target(
-      name: "GroupProtocols",
-      dependencies: ["Basics", "KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, heap]),
-    // Every rule that does not depend on the protocol.
-    .target(
-      name: "Broker",
-      dependencies: [
-        "RegistryCore",
-        "Authorization", "Basics", "CRE2", "Certificates", "CommitLog", "ConfigFiles", "GroupProtocols",
-        "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState", "Telemetry",
-        nioCore, collections, logging, metrics, tracing, yams,
-      ]),
-    // Code shared by a node's ports: TLS, and frames behind a length.
-    .target(
-      name: "Transport", dependencies: ["Basics", "Certificates", nioCore, nioTLS, logging, metrics]),
-    // Connections between nodes.
-    .target(
-      name: "Peers",
-      dependencies: [
-        "Basics", "Certificates", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Transport",
-        nioCore, nioPosix, logging, metrics,
-      ]),
-    // Passes calls and connections from any member on to the leader; no sockets of its own.
-    .target(
-      name: "Forwarding",
-      dependencies: [
-        "Authorization", "Basics", "Broker", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "Transport",
-        nioCore, logging, metrics,
-      ]),
-    // Copies topics from a Kafka cluster with their offsets; no sockets of its own.
-    .target(
-      name: "Mirror",
-      dependencies: [
-        "CommitLog", "KafkaClient", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore,
-      ]),
-    // The values of mirrors as gRPC's messages, for the server and for the copier.
-    .target(
-      name: "MirrorMessages", dependencies: ["LogFormat", "ProgLogAPI", "ReplicatedState", nioCore, swiftProtobuf]),
-    // The three servers of protocols. They decode, call the broker and encode.
-    .target(
-      name: "KafkaServer",
-      dependencies: [
-        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles", "Forwarding",
-        "GroupProtocols", "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "RecordCompression",
-        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto, algorithms,
-        collections, logging, metrics, tracing, serviceLifecycle, yams,
-      ]),
-    .target(
-      name: "GRPCServices",
-      dependencies: [
-        "RegistryCore",
-        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "Forwarding",
-        "GroupProtocols", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
-        "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
-        tracing,
-      ]),
-    .target(name: "HTTPServing", dependencies: [nioCore, logging, hummingbird]),
-    .target(
-      name: "HTTPAPI",
-      dependencies: [
-        "RegistryCore",
-        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "Forwarding",
-        "GroupProtocols", "LogFormat", "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore,
-        logging, tracing, serviceLifecycle, hummingbird,
-      ], resources: [.embedInCode("openapi.yaml")]),
-    .target(
-      name: "Schemas",
-      dependencies: [
-        "Basics", "CRE2", "Telemetry", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, swiftProtobuf,
-      ]),
-    .systemLibrary(name: "CMalloc"),
-    // Settings, membership and wiring.
-    .target(
-      name: "Logd",
-      dependencies: [
-        "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CMalloc", "Certificates", "CommitLog",
-        "ConfigFiles", "Forwarding", "GRPCServices", "Gossip", "HTTPAPI", "HTTPServing", "KafkaServer", "LogFormat",
-        "Peers",
-        "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "RegistryCore", "ReplicaInterface", "ReplicatedState",
-        "Replication", "S3", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf, argumentParser,
-        logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient, nioHTTP1, nioSSL,
-      ]),
-    // The page of `logctl console`, and the answers to its calls.
-    .target(
-      name: "WebConsole",
-      dependencies: [
-        "Archive", "Basics", "CommitLog", "HTTPServing", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient",
-        "ReplicatedState", "S3", "Schemas", nioCore, logging, hummingbird,
-      ],
-      // Sources/WebConsole/PageFiles.swift serves them.
-      resources: [
-        "console.html", "console.css", "access.js", "api.js", "backups.js", "bytes.js", "changes.js", "cluster.js",
-        "console.js", "deleted.js", "difference.js", "dom.js", "download.js", "format.js", "forms.js", "groups.js",
-        "history.js",
-        "mirrors.js", "plot.js", "produce.js", "queues.js", "record.js", "records.js", "scan.js", "schemas.js",
-        "settings.js", "table.js", "topics.js", "transactions.js", "trend.js",
-      ].map { .embedInCode("Web/\($0)") }),
-    .target(
-      name: "Logctl",
-      dependencies: [
-        "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "Compression", "ConfigFiles",
-        "Gossip", "GroupProtocols", "KafkaClient", "KafkaProtocol",
-        "KubernetesClient", "LogFormat", "Mirror", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "Raft",
-        "RegistryCore", "ReplicatedState", "S3", "Schemas", "Subprocesses", "Telemetry", "TraceExport", "WebConsole",
-        nioCore, argumentParser, logging, tracing, yams,
-      ]),
-    .target(
-      name: "Operator",
-      dependencies: [
-        "Basics", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
-        "TraceExport", "ConfigFiles", "HTTPServing",
-        "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", crypto, x509,
-        argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
-      ]),
-    .target(name: "CEmptyICUData"),
-    .target(name: "CNumericHosts"),
-    .target(name: "CProcessStart"),
-    .target(name: "CBuildCommit"),
-    // The program that `make bench` runs; not in a package of its own, so that it can use `package` declarations.
-    .executableTarget(
-      name: "Benchmarks",
-      dependencies: [
-        "Authorization", "CAllocationCounter", "CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore,
-        nioPosix, unixSignals,
-      ],
-      path: "Benchmarks",
-      exclude: ["Python", "CAllocationCounter", "CloudVolume", "EchoServer", "Go", "KafkaLoad", "README.md"]),
-    // Linked, it counts the allocations of its program.
-    .target(name: "CAllocationCounter", path: "Benchmarks/CAllocationCounter"),
-    .executableTarget(
-      name: "EchoServer", dependencies: ["RPCServer", nioCore, nioPosix, logging], path: "Benchmarks/EchoServer"),
-    // The world in one process, drawn from a seed: a disk that fails as planned, and what runs on it.
-    .target(
-      name: "SimulatorCore",
-      dependencies: ["CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "TestSupport", nioCore],
-      path: "Sources/Simulators/SimulatorCore", swiftSettings: hotSettings),
-    .target(
-      name: "LogSimulator",
-      dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "SimulatorCore", "TestSupport", nioCore],
-      path: "Sources/Simulators/LogSimulator"),
-    .target(
-      name: "MergeSimulator",
-      dependencies: [
-        "Archive", "CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "SimulatorCore", "TestSupport",
-        nioCore,
-      ], path: "Sources/Simulators/MergeSimulator"),
-    .target(
-      name: "RaftSimulator",
-      dependencies: [
-        "Basics", "CommitLog", "LogFormat", "Raft", "ReplicatedState", "Replication", "SimulatorCore", nioCore,
-        collections,
-      ], path: "Sources/Simulators/RaftSimulator"),
-    .target(
-      name: "GossipSimulator", dependencies: ["Gossip", "SimulatorCore"], path: "Sources/Simulators/GossipSimulator"),
-    // The code of whole nodes in that world, with Kafka's clients.
-    .target(
-      name: "NodeSimulation",
-      dependencies: [
-        "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "Forwarding", "GroupProtocols",
-        "KafkaProtocol", "KafkaServer", "LogFormat", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
-        "RegistryCore", "ReplicaInterface", "ReplicatedState", "Replication", "Schemas", "SimulatorCore", "TestSupport",
-        "Transport", nioCore,
-        collections, logging,
-      ], path: "Sources/Simulators/NodeSimulation"),
-    .executableTarget(
-      name: "Simulate",
-      dependencies: [
-        "Gossip", "GossipSimulator", "LogFormat", "LogSimulator", "MergeSimulator", "NodeSimulation", "PlantedFaults",
-        "Raft", "RaftSimulator", "SimulatorCore", "TestSupport", argumentParser,
-      ], path: "Sources/Simulators/Simulate"),
-    // Shared test helpers: processes, directories, seeds.
-    .target(name: "TestSupport", path: "Tests/TestSupport"),
-    .testTarget(
-      name: "RaftTests", dependencies: ["Basics", "LogFormat", "Raft", "TestSupport", nioCore], exclude: ["Golden"]),
-    .testTarget(
-      name: "CompressionTests", dependencies: ["Compression", "CRecordCodecs", "RecordCompression", nioCore]),
-    .testTarget(
-      name: "CommitLogTests",
-      dependencies: [
-        "CCommitLog", "CommitLog", "Compression", "LogFormat", "PlantedFaults", "RecordCompression", "ReplicatedState",
-        "TestSupport", nioCore,
-      ]),
-    .testTarget(
-      name: "GossipTests",
-      dependencies: [
-        "Basics", "Gossip", "GossipSimulator", "TestSupport", nioCore, nioPosix, nioEmbedded, logging, crypto,
-        metricsTestKit,
-      ]),
-    .testTarget(
-      name: "CertificatesTests",
-      dependencies: ["Basics", "Certificates", "TestSupport", nioCore, nioPosix, nioSSL, nioTLS, crypto, x509, asn1]),
-    .testTarget(
-      name: "ArchiveTests",
-      dependencies: [
-        "Archive", "CommitLog", "LogFormat", "ReplicatedState", "S3", "TestSupport", nioCore, nioHTTP1, nioPosix,
-      ],
-      exclude: ["Golden"]),
-    .testTarget(
-      name: "KafkaClientTests",
-      dependencies: ["Basics", "KafkaClient", "KafkaProtocol", "TestSupport", nioCore, nioPosix, nioSSL, crypto]),
-    .testTarget(
-      name: "MirrorTests",
-      dependencies: [
-        "Compression", "KafkaClient", "KafkaProtocol", "LogFormat", "Mirror", "ReplicaInterface",
-        "ReplicatedState", "TestSupport", nioCore,
-      ]),
-    .testTarget(name: "SchemasTests", dependencies: ["Schemas", "TestSupport"]),
-    // All tests are linked into one program, so one target brings this for all. The scripts set their own limits.
-    .target(name: "CTestDefaults", path: "Tests/CTestDefaults"),
-    .testTarget(
-      name: "BasicsTests", dependencies: ["Basics", "TestSupport"] + (chosenTargets == nil ? ["CTestDefaults"] : [])),
-    .testTarget(
-      name: "AuthorizationTests", dependencies: ["Authorization", "Basics", "TestSupport"]),
-    .testTarget(
-      name: "SimulationTests",
-      dependencies: [
-        "Archive", "CommitLog", "LogFormat", "LogSimulator", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
-        "ReplicatedState", "SimulatorCore", "TestSupport", nioCore,
-      ]),
-    .testTarget(
-      name: "NodeSimulationTests",
-      dependencies: [
-        "Broker", "CommitLog", "KafkaProtocol", "LogFormat", "NodeSimulation", "PlantedFaults", "Raft",
-        "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore,
-      ]),
-    .testTarget(
-      name: "DamageTests",
-      dependencies: [
-        "Archive", "Broker", "CommitLog", "LogFormat", "Logctl", "MergeSimulator", "NodeSimulation", "Raft",
-        "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore, argumentParser,
-      ]),
-    .testTarget(
-      name: "RPCServerTests",
-      dependencies: [
-        "Compression", "ProgLogAPI", "RPCServer", "TestSupport", nioCore, nioPosix, nioEmbedded, nioHTTP1, nioHTTP2,
-        nioHPACK, nioTLS, nioSSL, grpcCore, grpcTransport, swiftProtobuf, logging, tracing,
-      ], exclude: ["Go", "Python"]),
-    .testTarget(
-      name: "TelemetryTests",
-      dependencies: [
-        "RPCServer", "Telemetry", "TestSupport", "TraceExport", logging, metrics, tracing, hummingbird, nioCore,
-        nioPosix, swiftProtobuf,
-      ]),
-    .testTarget(
-      name: "ProgLogClientTests",
-      dependencies: [
-        "ProgLogClient", "ProgLogAPI", "RPCServer", "TestSupport", nioCore, nioPosix, nioSSL, swiftProtobuf, logging,
-        tracing, inMemoryTracing,
-      ]),
-    .testTarget(
-      name: "KubernetesClientTests",
-      dependencies: [
-        "Basics", "KubernetesClient", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, tracing,
-        inMemoryTracing,
-      ]),
-    .testTarget(
-      name: "BearerTokensTests",
-      dependencies: ["Authorization", "BearerTokens", "TestSupport", nioCore, nioPosix, crypto, cryptoExtras, logging]),
-    .testTarget(
-      name: "TransportTests",
-      dependencies: [
-        "Basics", "LogFormat", "ReplicatedState", "TestSupport", "Transport", nioCore, nioPosix, nioEmbedded, logging,
-      ]),
-    .testTarget(
-      name: "ReplicaTests",
-      dependencies: [
-        "Basics", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "Telemetry",
-        nioCore, nioPosix, logging, tracing,
-      ]),
-    .testTarget(
-      name: "GroupProtocolsTests",
-      dependencies: ["Basics", "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore]),
-    .testTarget(
-      name: "BrokerTests",
-      dependencies: [
-        "Authorization", "Broker", "CommitLog", "ConfigFiles", "GroupProtocols", "KafkaProtocol", "LogFormat", "Raft",
-        "RegistryCore", "ReplicaInterface", "ReplicatedState", "Schemas", "TestSupport", nioCore,
-      ]),
-    .testTarget(
-      name: "KafkaServerTests",
-      dependencies: [
-        "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "ConfigFiles", "GroupProtocols",
-        "KafkaProtocol", "KafkaServer", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "TestSupport",
-        nioCore,
-      ]),
-    .testTarget(
-      name: "HTTPAPITests",
-      dependencies: ["Broker", "HTTPAPI", "LogFormat", "ReplicaInterface", "ReplicatedState", nioCore, nioEmbedded]),
-    .testTarget(
-      name: "LogdTests",
-      dependencies: [
-        "Authorization", "Basics", "Certificates", "CommitLog", "Gossip", "GroupProtocols", "KafkaProtocol",
-        "LogFormat", "Logctl", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "ReplicatedState", "Telemetry",
-        "TestSupport", nioCore, nioPosix, nioEmbedded, swiftProtobuf, grpcCore, grpcTransport, logging, tracing,
-        serviceLifecycle, crypto, cryptoExtras,
-      ] + serverTargets, exclude: ["Peers/Golden"]),
-    .testTarget(
-      name: "WebConsoleTests", dependencies: ["ProgLogAPI", "ProgLogClient", "Schemas", "TestSupport", "WebConsole"]),
-    .testTarget(
-      name: "LogctlTests",
-      dependencies: [
-        "Authorization", "Basics", "Certificates", "CommitLog", "KubernetesClient", "LogFormat", "Logctl", "ProgLogAPI",
-        "ProgLogClient", "Raft", "TestSupport", nioCore, grpcCore, argumentParser,
-      ]),
-    .testTarget(
-      name: "OperatorTests",
-      dependencies: [
-        "Basics", "GroupProtocols", "Operator", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization",
-        "LogFormat", "Logd", "Telemetry", "TestSupport", hummingbird, nioCore, nioPosix,
-        x509, argumentParser, logging, metrics, tracing, serviceLifecycle, yams,
-      ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : [])),
-    // Real processes on loopback.
-    .testTarget(
-      name: "ClusterTests",
-      dependencies: ["Archive", "LogFormat", "Logd", "ProgLogAPI", "ProgLogClient", "S3", "TestSupport", nioCore],
-      exclude: ["Go", "Golden", "KafkaPrograms", "Python"]),
-    // A real API server, real pods; run by `make test-system` with a cluster.
-    .testTarget(
-      name: "KubernetesTests", dependencies: ["KubernetesClient", "LogFormat", "TestSupport", logging]),
-  ] + programTargets + fuzzTargets + traceTargets
+/// Puts targets into a folder of Sources. A target depends only on those that are declared before it (`hack/check-structure`).
+func layer(_ folder: String, _ targets: Target...) -> [Target] {
+  for target in targets { target.path = "Sources/\(folder)/\(target.name)" }
+  return targets
+}
+
+/// Utilities, and the C code. Nothing here knows what a record is.
+let supportLayer = layer(
+  "Support",
+  .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
+  // The codecs of Kafka's clients, by their own libraries.
+  .systemLibrary(name: "CRecordCodecs", providers: [.apt(["libsnappy-dev", "liblz4-dev", "libzstd-dev"])]),
+  .target(name: "CCommitLog"),
+  // Subscriptions by pattern are in RE2's syntax, and Swift's own Regex backtracks.
+  .target(name: "CRE2", linkerSettings: [.linkedLibrary("re2")]),
+  .systemLibrary(name: "CMalloc"),
+  .target(name: "CEmptyICUData"),
+  .target(name: "CNumericHosts"),
+  .target(name: "CProcessStart"),
+  .target(name: "CBuildCommit"),
+  // Utilities that several targets need and no library has: files, addresses, random numbers.
+  .target(name: "Basics", dependencies: [nioCore]),
+  .target(name: "Subprocesses"),
+  .target(name: "PlantedFaults"),
+  // Files of settings that may change while a node runs.
+  .target(name: "ConfigFiles", dependencies: ["Basics", yams]),
+  .target(name: "Compression", dependencies: ["CZlib", nioCore]),
+  .target(name: "RecordCompression", dependencies: ["CRecordCodecs", nioCore]),
+  .target(name: "Telemetry", dependencies: ["Basics", logging, metrics, tracing]),
+  // The way of spans to a collector or a file.
+  .target(
+    name: "TraceExport",
+    dependencies: [
+      "Basics", "Compression", "Telemetry", tracing, logging, metrics, grpcCore, grpcTransport, asyncHTTPClient,
+      nioCore, nioHTTP1, nioSSL, serviceLifecycle,
+    ]),
+  .target(name: "HTTPServing", dependencies: [nioCore, logging, hummingbird]))
+
+/// Bytes on disk and on the wire.
+let formatsLayer = layer(
+  "Formats",
+  .target(
+    name: "LogFormat", dependencies: ["CCommitLog", "Compression", "RecordCompression", nioCore],
+    swiftSettings: hotSettings),
+  .target(name: "KafkaProtocol", dependencies: [nioCore]),
+  .target(
+    name: "ProgLogAPI", dependencies: [swiftProtobuf, grpcCore, grpcProtobuf], swiftSettings: generatedSettings),
+  .target(
+    name: "Schemas",
+    dependencies: [
+      "Basics", "CRE2", "Telemetry", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, swiftProtobuf,
+    ]))
+
+/// Who a caller is, and what it may do.
+let securityLayer = layer(
+  "Security",
+  .target(
+    name: "Certificates", dependencies: ["Basics", nioCore, nioSSL, nioTLS, crypto, cryptoExtras, x509, asn1],
+    swiftSettings: hotSettings),
+  .target(name: "Authorization", dependencies: ["Basics"]),
+  // JSON Web Tokens of an identity provider, and its keys.
+  .target(
+    name: "BearerTokens",
+    dependencies: [
+      "Authorization", "Basics", jwtKit, crypto, nioCore, logging, metrics,
+    ]))
+
+/// Clients of ProgLog, Kafka and Kubernetes.
+let clientsLayer = layer(
+  "Clients",
+  .target(
+    name: "ProgLogClient",
+    dependencies: [
+      "Basics", "Certificates", "ProgLogAPI", grpcCore, grpcProtobuf, grpcTransport, swiftProtobuf, collections,
+      nioCore, x509, tracing,
+    ]),
+  // Reads from a Kafka cluster, for mirrors.
+  .target(
+    name: "KafkaClient",
+    dependencies: [
+      "Basics", "Certificates", "KafkaProtocol", nioCore, nioPosix, nioSSL, crypto, cryptoExtras, asn1, x509,
+    ]),
+  .target(
+    name: "KubernetesClient",
+    dependencies: [
+      "Basics", "ConfigFiles", "Subprocesses", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, yams, logging,
+      metrics, tracing,
+    ]))
+
+/// State machines without clock, I/O or async.
+let coresLayer = layer(
+  "Cores",
+  .target(
+    name: "Raft", dependencies: ["Basics", "LogFormat", nioCore, collections],
+    swiftSettings: hotSettings),
+  .target(
+    name: "ReplicatedState", dependencies: ["Basics", "LogFormat", nioCore]),
+  .target(
+    name: "GroupProtocols",
+    dependencies: ["Basics", "KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, heap]),
+  // The decisions of the schema registry.
+  .target(
+    name: "RegistryCore",
+    dependencies: ["Basics", "LogFormat", "PlantedFaults", "ReplicatedState", "Schemas", nioCore, crypto]))
+
+/// The log on disk and in object storage.
+let storageLayer = layer(
+  "Storage",
+  .target(
+    name: "CommitLog",
+    dependencies: ["CCommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, collections]),
+  // Backups in object storage, and the way back from them.
+  .target(
+    name: "Archive",
+    dependencies: [
+      "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicatedState", nioCore, nioPosix,
+    ]),
+  .target(
+    name: "S3",
+    dependencies: [
+      "Archive", "Basics", "LogFormat", "ReplicatedState", "Subprocesses", nioCore, nioPosix, nioHTTP1, nioSSL,
+      crypto,
+      asyncHTTPClient,
+    ]))
+
+/// The larger parts of logctl.
+let toolsLayer = layer(
+  "Tools",
+  // Copies topics from a Kafka cluster with their offsets; no sockets of its own.
+  .target(
+    name: "Mirror",
+    dependencies: [
+      "CommitLog", "KafkaClient", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore,
+    ]),
+  // The values of mirrors as gRPC's messages, for the server and for the copier.
+  .target(
+    name: "MirrorMessages", dependencies: ["LogFormat", "ProgLogAPI", "ReplicatedState", nioCore, swiftProtobuf]),
+  // The page of `logctl console`, and the answers to its calls.
+  .target(
+    name: "WebConsole",
+    dependencies: [
+      "Archive", "Basics", "CommitLog", "HTTPServing", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient",
+      "ReplicatedState", "S3", "Schemas", nioCore, logging, hummingbird,
+    ],
+    // Sources/Tools/WebConsole/PageFiles.swift serves them.
+    resources: [
+      "console.html", "console.css", "access.js", "api.js", "backups.js", "bytes.js", "changes.js", "cluster.js",
+      "console.js", "deleted.js", "difference.js", "dom.js", "download.js", "format.js", "forms.js", "groups.js",
+      "history.js",
+      "mirrors.js", "plot.js", "produce.js", "queues.js", "record.js", "records.js", "scan.js", "schemas.js",
+      "settings.js", "table.js", "topics.js", "transactions.js", "trend.js",
+    ].map { .embedInCode("Web/\($0)") }))
+
+/// One server without its sockets. The simulators run this code as it ships.
+let nodeLayer = layer(
+  "Node",
+  // A replica's interfaces to the layers above it and to its machine.
+  .target(
+    name: "ReplicaInterface",
+    dependencies: [
+      "Basics", "CommitLog", "ConfigFiles", "LogFormat", "Raft", "ReplicatedState", "Telemetry", nioCore,
+    ]),
+  // The replica, and its work on files; no sockets, protobuf or settings.
+  .target(
+    name: "Replication",
+    dependencies: [
+      "Archive", "Basics", "CommitLog", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState",
+      "Telemetry", nioCore, nioPosix, collections, logging, metrics, tracing,
+    ]),
+  // Every rule that does not depend on the protocol.
+  .target(
+    name: "Broker",
+    dependencies: [
+      "RegistryCore",
+      "Authorization", "Basics", "CRE2", "Certificates", "CommitLog", "ConfigFiles", "GroupProtocols",
+      "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "ReplicatedState", "Telemetry",
+      nioCore, collections, logging, metrics, tracing, yams,
+    ]))
+
+/// Connections of clients and between servers.
+let networkLayer = layer(
+  "Network",
+  // Code shared by a node's ports: TLS, and frames behind a length.
+  .target(
+    name: "Transport", dependencies: ["Basics", "Certificates", nioCore, nioTLS, logging, metrics]),
+  .target(
+    name: "RPCServer",
+    dependencies: [
+      "ProgLogAPI", "Compression", nioCore, nioPosix, nioHTTP1, nioHTTP2, nioHPACK, nioSSL, swiftProtobuf, logging,
+      tracing,
+    ]),
+  // Connections between nodes.
+  .target(
+    name: "Peers",
+    dependencies: [
+      "Basics", "Certificates", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Transport",
+      nioCore, nioPosix, logging, metrics,
+    ]),
+  // Passes calls and connections from any member on to the leader; no sockets of its own.
+  .target(
+    name: "Forwarding",
+    dependencies: [
+      "Authorization", "Basics", "Broker", "LogFormat", "PlantedFaults", "Raft", "ReplicaInterface", "Transport",
+      nioCore, logging, metrics,
+    ]),
+  .target(
+    name: "Gossip",
+    dependencies: ["Basics", "Compression", nioCore, nioPosix, crypto, collections, logging, metrics]))
+
+/// Each protocol decodes a request, calls the broker, and encodes the response.
+let protocolsLayer = layer(
+  "Protocols",
+  // The three servers of protocols. They decode, call the broker and encode.
+  .target(
+    name: "KafkaServer",
+    dependencies: [
+      "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "ConfigFiles", "Forwarding",
+      "GroupProtocols", "KafkaProtocol", "LogFormat", "PlantedFaults", "Raft", "RecordCompression",
+      "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, nioPosix, crypto, algorithms,
+      collections, logging, metrics, tracing, serviceLifecycle, yams,
+    ]),
+  .target(
+    name: "GRPCServices",
+    dependencies: [
+      "RegistryCore",
+      "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CommitLog", "ConfigFiles", "Forwarding",
+      "GroupProtocols", "LogFormat", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft",
+      "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore, swiftProtobuf, logging, metrics,
+      tracing,
+    ]),
+  .target(
+    name: "HTTPAPI",
+    dependencies: [
+      "RegistryCore",
+      "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "Forwarding",
+      "GroupProtocols", "LogFormat", "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore,
+      logging, tracing, serviceLifecycle, hummingbird,
+    ], resources: [.embedInCode("openapi.yaml")]))
+
+/// The three programs, as libraries that tests can import.
+let programLibraries: [Target] = [
+  // Settings, membership and wiring.
+  .target(
+    name: "Logd",
+    dependencies: [
+      "Archive", "Authorization", "Basics", "BearerTokens", "Broker", "CMalloc", "Certificates", "CommitLog",
+      "ConfigFiles", "Forwarding", "GRPCServices", "Gossip", "HTTPAPI", "HTTPServing", "KafkaServer", "LogFormat",
+      "Peers",
+      "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "RegistryCore", "ReplicaInterface", "ReplicatedState",
+      "Replication", "S3", "Telemetry", "TraceExport", "Transport", nioCore, nioPosix, swiftProtobuf, argumentParser,
+      logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams, asyncHTTPClient, nioHTTP1, nioSSL,
+    ]),
+  .target(
+    name: "Logctl",
+    dependencies: [
+      "Archive", "Authorization", "Basics", "Certificates", "CommitLog", "Compression", "ConfigFiles",
+      "Gossip", "GroupProtocols", "KafkaClient", "KafkaProtocol",
+      "KubernetesClient", "LogFormat", "Mirror", "MirrorMessages", "ProgLogAPI", "ProgLogClient", "Raft",
+      "RegistryCore", "ReplicatedState", "S3", "Schemas", "Subprocesses", "Telemetry", "TraceExport", "WebConsole",
+      nioCore, argumentParser, logging, tracing, yams,
+    ]),
+  .target(
+    name: "Operator",
+    dependencies: [
+      "Basics", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
+      "TraceExport", "ConfigFiles", "HTTPServing",
+      "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", crypto, x509,
+      argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
+    ]),
+]
+
+/// The code that ships, under seeded faults in virtual time.
+let simulators = layer(
+  "Simulators",
+  // The world in one process, drawn from a seed: a disk that fails as planned, and what runs on it.
+  .target(
+    name: "SimulatorCore",
+    dependencies: ["CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "TestSupport", nioCore],
+    swiftSettings: hotSettings),
+  .target(
+    name: "LogSimulator",
+    dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "SimulatorCore", "TestSupport", nioCore]),
+  .target(
+    name: "MergeSimulator",
+    dependencies: [
+      "Archive", "CommitLog", "LogFormat", "PlantedFaults", "ReplicatedState", "SimulatorCore", "TestSupport",
+      nioCore,
+    ]),
+  .target(
+    name: "RaftSimulator",
+    dependencies: [
+      "Basics", "CommitLog", "LogFormat", "Raft", "ReplicatedState", "Replication", "SimulatorCore", nioCore,
+      collections,
+    ]),
+  .target(
+    name: "GossipSimulator", dependencies: ["Gossip", "SimulatorCore"]),
+  // The code of whole nodes in that world, with Kafka's clients.
+  .target(
+    name: "NodeSimulation",
+    dependencies: [
+      "Archive", "Authorization", "Basics", "Broker", "Certificates", "CommitLog", "Forwarding", "GroupProtocols",
+      "KafkaProtocol", "KafkaServer", "LogFormat", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
+      "RegistryCore", "ReplicaInterface", "ReplicatedState", "Replication", "Schemas", "SimulatorCore", "TestSupport",
+      "Transport", nioCore,
+      collections, logging,
+    ]),
+  .executableTarget(
+    name: "Simulate",
+    dependencies: [
+      "Gossip", "GossipSimulator", "LogFormat", "LogSimulator", "MergeSimulator", "NodeSimulation", "PlantedFaults",
+      "Raft", "RaftSimulator", "SimulatorCore", "TestSupport", argumentParser,
+    ]))
+
+let benchmarkTargets: [Target] = [
+  // The program that `make bench` runs; not in a package of its own, so that it can use `package` declarations.
+  .executableTarget(
+    name: "Benchmarks",
+    dependencies: [
+      "Authorization", "CAllocationCounter", "CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore,
+      nioPosix, unixSignals,
+    ],
+    path: "Benchmarks",
+    exclude: ["Python", "CAllocationCounter", "CloudVolume", "EchoServer", "Go", "KafkaLoad", "README.md"]),
+  // Linked, it counts the allocations of its program.
+  .target(name: "CAllocationCounter", path: "Benchmarks/CAllocationCounter"),
+  .executableTarget(
+    name: "EchoServer", dependencies: ["RPCServer", nioCore, nioPosix, logging], path: "Benchmarks/EchoServer"),
+]
+
+let testTargets: [Target] = [
+  // Shared test helpers: processes, directories, seeds.
+  .target(name: "TestSupport", path: "Tests/TestSupport"),
+  .testTarget(
+    name: "RaftTests", dependencies: ["Basics", "LogFormat", "Raft", "TestSupport", nioCore], exclude: ["Golden"]),
+  .testTarget(
+    name: "CompressionTests", dependencies: ["Compression", "CRecordCodecs", "RecordCompression", nioCore]),
+  .testTarget(
+    name: "CommitLogTests",
+    dependencies: [
+      "CCommitLog", "CommitLog", "Compression", "LogFormat", "PlantedFaults", "RecordCompression", "ReplicatedState",
+      "TestSupport", nioCore,
+    ]),
+  .testTarget(
+    name: "GossipTests",
+    dependencies: [
+      "Basics", "Gossip", "GossipSimulator", "TestSupport", nioCore, nioPosix, nioEmbedded, logging, crypto,
+      metricsTestKit,
+    ]),
+  .testTarget(
+    name: "CertificatesTests",
+    dependencies: ["Basics", "Certificates", "TestSupport", nioCore, nioPosix, nioSSL, nioTLS, crypto, x509, asn1]),
+  .testTarget(
+    name: "ArchiveTests",
+    dependencies: [
+      "Archive", "CommitLog", "LogFormat", "ReplicatedState", "S3", "TestSupport", nioCore, nioHTTP1, nioPosix,
+    ],
+    exclude: ["Golden"]),
+  .testTarget(
+    name: "KafkaClientTests",
+    dependencies: ["Basics", "KafkaClient", "KafkaProtocol", "TestSupport", nioCore, nioPosix, nioSSL, crypto]),
+  .testTarget(
+    name: "MirrorTests",
+    dependencies: [
+      "Compression", "KafkaClient", "KafkaProtocol", "LogFormat", "Mirror", "ReplicaInterface",
+      "ReplicatedState", "TestSupport", nioCore,
+    ]),
+  .testTarget(name: "SchemasTests", dependencies: ["Schemas", "TestSupport"]),
+  // All tests are linked into one program, so one target brings this for all. The scripts set their own limits.
+  .target(name: "CTestDefaults", path: "Tests/CTestDefaults"),
+  .testTarget(
+    name: "BasicsTests", dependencies: ["Basics", "TestSupport"] + (chosenTargets == nil ? ["CTestDefaults"] : [])),
+  .testTarget(
+    name: "AuthorizationTests", dependencies: ["Authorization", "Basics", "TestSupport"]),
+  .testTarget(
+    name: "SimulationTests",
+    dependencies: [
+      "Archive", "CommitLog", "LogFormat", "LogSimulator", "MergeSimulator", "PlantedFaults", "Raft", "RaftSimulator",
+      "ReplicatedState", "SimulatorCore", "TestSupport", nioCore,
+    ]),
+  .testTarget(
+    name: "NodeSimulationTests",
+    dependencies: [
+      "Broker", "CommitLog", "KafkaProtocol", "LogFormat", "NodeSimulation", "PlantedFaults", "Raft",
+      "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore,
+    ]),
+  .testTarget(
+    name: "DamageTests",
+    dependencies: [
+      "Archive", "Broker", "CommitLog", "LogFormat", "Logctl", "MergeSimulator", "NodeSimulation", "Raft",
+      "ReplicaInterface", "ReplicatedState", "Replication", "SimulatorCore", "TestSupport", nioCore, argumentParser,
+    ]),
+  .testTarget(
+    name: "RPCServerTests",
+    dependencies: [
+      "Compression", "ProgLogAPI", "RPCServer", "TestSupport", nioCore, nioPosix, nioEmbedded, nioHTTP1, nioHTTP2,
+      nioHPACK, nioTLS, nioSSL, grpcCore, grpcTransport, swiftProtobuf, logging, tracing,
+    ], exclude: ["Go", "Python"]),
+  .testTarget(
+    name: "TelemetryTests",
+    dependencies: [
+      "RPCServer", "Telemetry", "TestSupport", "TraceExport", logging, metrics, tracing, hummingbird, nioCore,
+      nioPosix, swiftProtobuf,
+    ]),
+  .testTarget(
+    name: "ProgLogClientTests",
+    dependencies: [
+      "ProgLogClient", "ProgLogAPI", "RPCServer", "TestSupport", nioCore, nioPosix, nioSSL, swiftProtobuf, logging,
+      tracing, inMemoryTracing,
+    ]),
+  .testTarget(
+    name: "KubernetesClientTests",
+    dependencies: [
+      "Basics", "KubernetesClient", asyncHTTPClient, nioCore, nioPosix, nioHTTP1, nioSSL, logging, metrics, tracing,
+      inMemoryTracing,
+    ]),
+  .testTarget(
+    name: "BearerTokensTests",
+    dependencies: ["Authorization", "BearerTokens", "TestSupport", nioCore, nioPosix, crypto, cryptoExtras, logging]),
+  .testTarget(
+    name: "TransportTests",
+    dependencies: [
+      "Basics", "LogFormat", "ReplicatedState", "TestSupport", "Transport", nioCore, nioPosix, nioEmbedded, logging,
+    ]),
+  .testTarget(
+    name: "ReplicaTests",
+    dependencies: [
+      "Basics", "CommitLog", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "Replication", "Telemetry",
+      nioCore, nioPosix, logging, tracing,
+    ]),
+  .testTarget(
+    name: "GroupProtocolsTests",
+    dependencies: ["Basics", "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", nioCore]),
+  .testTarget(
+    name: "BrokerTests",
+    dependencies: [
+      "Authorization", "Broker", "CommitLog", "ConfigFiles", "GroupProtocols", "KafkaProtocol", "LogFormat", "Raft",
+      "RegistryCore", "ReplicaInterface", "ReplicatedState", "Schemas", "TestSupport", nioCore,
+    ]),
+  .testTarget(
+    name: "KafkaServerTests",
+    dependencies: [
+      "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "ConfigFiles", "GroupProtocols",
+      "KafkaProtocol", "KafkaServer", "LogFormat", "Raft", "ReplicaInterface", "ReplicatedState", "TestSupport",
+      nioCore,
+    ]),
+  .testTarget(
+    name: "HTTPAPITests",
+    dependencies: ["Broker", "HTTPAPI", "LogFormat", "ReplicaInterface", "ReplicatedState", nioCore, nioEmbedded]),
+  .testTarget(
+    name: "LogdTests",
+    dependencies: [
+      "Authorization", "Basics", "Certificates", "CommitLog", "Gossip", "GroupProtocols", "KafkaProtocol",
+      "LogFormat", "Logctl", "ProgLogAPI", "ProgLogClient", "RPCServer", "Raft", "ReplicatedState", "Telemetry",
+      "TestSupport", nioCore, nioPosix, nioEmbedded, swiftProtobuf, grpcCore, grpcTransport, logging, tracing,
+      serviceLifecycle, crypto, cryptoExtras,
+    ] + serverTargets, exclude: ["Peers/Golden"]),
+  .testTarget(
+    name: "WebConsoleTests", dependencies: ["ProgLogAPI", "ProgLogClient", "Schemas", "TestSupport", "WebConsole"]),
+  .testTarget(
+    name: "LogctlTests",
+    dependencies: [
+      "Authorization", "Basics", "Certificates", "CommitLog", "KubernetesClient", "LogFormat", "Logctl", "ProgLogAPI",
+      "ProgLogClient", "Raft", "TestSupport", nioCore, grpcCore, argumentParser,
+    ]),
+  .testTarget(
+    name: "OperatorTests",
+    dependencies: [
+      "Basics", "GroupProtocols", "Operator", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization",
+      "LogFormat", "Logd", "Telemetry", "TestSupport", hummingbird, nioCore, nioPosix,
+      x509, argumentParser, logging, metrics, tracing, serviceLifecycle, yams,
+    ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : [])),
+  // Real processes on loopback.
+  .testTarget(
+    name: "ClusterTests",
+    dependencies: ["Archive", "LogFormat", "Logd", "ProgLogAPI", "ProgLogClient", "S3", "TestSupport", nioCore],
+    exclude: ["Go", "Golden", "KafkaPrograms", "Python"]),
+  // A real API server, real pods; run by `make test-system` with a cluster.
+  .testTarget(
+    name: "KubernetesTests", dependencies: ["KubernetesClient", "LogFormat", "TestSupport", logging]),
+]
+
+/// The lowest layer comes first.
+let allTargets: [Target] = [
+  supportLayer, formatsLayer, securityLayer, clientsLayer, coresLayer, storageLayer, toolsLayer, nodeLayer,
+  networkLayer, protocolsLayer, programLibraries, simulators, benchmarkTargets, testTargets, programTargets,
+  fuzzTargets, traceTargets,
+].flatMap(\.self)
 
 for target in allTargets where target.type != .system && target.swiftSettings == nil {
   target.swiftSettings = swiftSettings

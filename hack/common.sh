@@ -52,7 +52,7 @@ current_commit() { [ ! -e .git ] || git describe --always --abbrev=8 --dirty=-mo
 
 # Writes the commit that the programs print. An unchanged file is left alone, because they would be linked again.
 record_commit() {
-  local file=Sources/CBuildCommit/commit.h commit line
+  local file=Sources/Support/CBuildCommit/commit.h commit line
   commit=$(current_commit)
   line="#define PROGLOG_COMMIT \"$commit\""
   if [ -n "$commit" ] && [ "$line" != "$(cat $file 2>/dev/null)" ]; then echo "$line" >$file; fi

@@ -23,7 +23,7 @@ struct RetentionCoverageTests {
   }
 
   @Test func `Each setting of a topic is drawn or listed`() throws {
-    let all = try names(/(?:let \w+ = |(?="[\w.]+":))"([a-z][\w.]+)"/, in: "Sources/KafkaProtocol/TopicConfig.swift")
+    let all = try names(/(?:let \w+ = |(?="[\w.]+":))"([a-z][\w.]+)"/, in: "Sources/Formats/KafkaProtocol/TopicConfig.swift")
     expect(
       all, areDrawn: RetentionChoices.topicSettings.keys,
       or: [
@@ -45,7 +45,7 @@ struct RetentionCoverageTests {
   }
 
   @Test func `Each setting of a group is drawn or listed`() throws {
-    let all = try names(/case \w+ = "(.+)"/, in: "Sources/GroupProtocols/Queues/GroupSetting.swift")
+    let all = try names(/case \w+ = "(.+)"/, in: "Sources/Cores/GroupProtocols/Queues/GroupSetting.swift")
     expect(
       all, areDrawn: RetentionChoices.groupSettings.keys,
       or: [

@@ -13,7 +13,7 @@ import Testing
   @Test func `Every Swift example of the README and of the DocC catalog is compiled`() throws {
     let compiled = Self.code(
       try String(contentsOf: Self.folder.appending(path: "DocumentationExamples.swift"), encoding: .utf8))
-    let catalog = Self.root.appending(path: "Sources/ProgLogClient/ProgLogClient.docc")
+    let catalog = Self.root.appending(path: "Sources/Clients/ProgLogClient/ProgLogClient.docc")
     let pages = try FileManager.default.contentsOfDirectory(at: catalog, includingPropertiesForKeys: nil)
     for page in pages + [Self.root.appending(path: "README.md")] {
       let examples = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "```swift\n").dropFirst()

@@ -10,7 +10,7 @@ CODE = ["Package.swift", "Sources", "Tests/TestSupport", "hack/build", "hack/qui
 DEPLOYED = [".", ":!*.md", ":!Fuzzing"]
 PAGES_THAT_RUN = {
     "install": ["docs/quickstart.md", "docs/operating/standalone.md"],
-    "package": ["README.md", "Sources/ProgLogClient/ProgLogClient.docc"],
+    "package": ["README.md", "Sources/Clients/ProgLogClient/ProgLogClient.docc"],
     "kind": [
         "README.md",
         "docs/quickstart.md",

@@ -11,8 +11,8 @@ PORTABLE = "#if canImport(Glibc)\nimport Glibc\n#else\nimport Darwin\n#endif\n"
 
 def problems(folder, code=PORTABLE, file="File.swift", platform="macos", **basics):
     """Checks a package whose client depends on Basics, which has this code."""
-    for path, text in {"ProgLogClient/Client.swift": "import Basics", f"Basics/{file}": code}.items():
-        (folder / path).parent.mkdir()
+    for path, text in {"Clients/ProgLogClient/Client.swift": "import Basics", f"Support/Basics/{file}": code}.items():
+        (folder / path).parent.mkdir(parents=True)
         (folder / path).write_text(text)
     targets = [
         dict(name="ProgLogClient", settings=[], dependencies=[dict(byName=["Basics"])]),

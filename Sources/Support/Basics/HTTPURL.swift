@@ -6,7 +6,7 @@ import Foundation
 
 /// An http or https URL, taken apart in the same way by every build.
 ///
-/// Release programs have no ICU data (Sources/CEmptyICUData). Without it `URLComponents.host` is nil for every name, and
+/// Release programs have no ICU data (Sources/Support/CEmptyICUData). Without it `URLComponents.host` is nil for every name, and
 /// international names cannot be converted; so neither is used, and such a name must be written in its `xn--` form.
 package struct HTTPURL: Sendable {
   package var usesTLS: Bool
