@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   # One acts, the one that holds the Lease; the others have their caches filled and wait for it.
   replicas: 2
@@ -26,7 +26,7 @@ spec:
       labels:
         app.kubernetes.io/name: proglog-operator
         app.kubernetes.io/instance: "proglog-operator"
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
       annotations:
         kubectl.kubernetes.io/default-container: operator
     spec:
@@ -42,10 +42,10 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "proglog/operator:0.5.0"
+          image: "proglog/operator:0.6.0"
           imagePullPolicy: IfNotPresent
           args:
-            - --logd-image=proglog/logd:0.5.0
+            - --logd-image=proglog/logd:0.6.0
             - --log-level=info
             - --log-format=text
             - --leader-elect
@@ -109,7 +109,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   # A drain of nodes takes one after the other.
   maxUnavailable: 1
@@ -126,7 +126,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
   annotations:
     prometheus.io/path: /metrics
     prometheus.io/port: "8081"

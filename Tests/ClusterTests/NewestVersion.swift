@@ -1,4 +1,4 @@
 import LogFormat
 
 /// The newest cluster version, as flags take it and as `logctl` prints it.
-let newestClusterVersion = "\(ClusterVersion.released.rawValue)"
+let newestClusterVersion = "\(ClusterVersion.newest.rawValue)"

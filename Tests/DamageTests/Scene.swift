@@ -64,7 +64,7 @@ struct Scene: Sendable {
     self.contents = contents
     var empty = Site(
       directories: Array(repeating: DataDirectory(), count: members.nodes), voters: members.voters,
-      version: contents == .firstVersion ? .log : .released)
+      version: contents == .firstVersion ? .log : .newest)
     empty.hasStateFiles = contents.hasTopics
     if contents == .tiered { empty.store = SimulatedStore(seed: 1) }
     var moments: [Site] = []

@@ -34,7 +34,7 @@ struct ImageUpgradeTests {
         try await log.patch(#"{"spec":{"versionDelay":"1s"}}"#)
         try await Cluster.kubectl(
           "wait", "proglog", "--all", "--namespace", namespace,
-          "--for=jsonpath={.status.clusterVersion.present}=\(ClusterVersion.released)",
+          "--for=jsonpath={.status.clusterVersion.present}=\(ClusterVersion.newest)",
           "--timeout=110s")
       }
       let flags = try await log.clientFlags() + ["--timeout", "60"]

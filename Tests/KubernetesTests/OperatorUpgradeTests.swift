@@ -53,7 +53,7 @@ struct OperatorUpgradeTests {
         try await upgrade(versionDelay: "0s")
         try await Cluster.kubectl(
           "wait", "proglog", log.name, "-n", home,
-          "--for=jsonpath={.status.clusterVersion.present}=\(ClusterVersion.released)", "--timeout=110s"
+          "--for=jsonpath={.status.clusterVersion.present}=\(ClusterVersion.newest)", "--timeout=110s"
         )
         try await progresses(load)
 

@@ -173,7 +173,7 @@ import Testing
     let log = try Log(directory: directory)
     let loop = loops.next()
     let node = try await loop.submit {
-      var configuration = Replica.Configuration(maximumRecordBytes: 1_000, initialClusterVersion: .released)
+      var configuration = Replica.Configuration(maximumRecordBytes: 1_000, initialClusterVersion: .newest)
       configuration.raft.electionTimeout = .milliseconds(50)
       configuration.raft.heartbeatInterval = .milliseconds(10)
       let replica = try Replica.start(

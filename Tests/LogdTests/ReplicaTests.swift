@@ -15,7 +15,7 @@ import Testing
 /// A replica with a real log.
 @Suite struct ReplicaTests {
   func withReplica(
-    _ configuration: Replica.Configuration = .init(maximumRecordBytes: 1_000, initialClusterVersion: .released),
+    _ configuration: Replica.Configuration = .init(maximumRecordBytes: 1_000, initialClusterVersion: .newest),
     log logConfiguration: Log.Configuration = .init(), _ body: (Replica) async throws -> Void
   ) async throws {
     let directory = try TemporaryDirectory()
@@ -111,7 +111,7 @@ import Testing
 
   @Test("what waits for the disk is bounded in bytes, batches too")
   func bounded() async throws {
-    var limits = Replica.Configuration(maximumRecordBytes: 1_000, initialClusterVersion: .released)
+    var limits = Replica.Configuration(maximumRecordBytes: 1_000, initialClusterVersion: .newest)
     limits.raft.maximumUncommittedBytes = 2_500
     try await withReplica(limits) { replica in
       let batch = ProduceContents.records([value(500), value(500)])
@@ -133,7 +133,7 @@ import Testing
   @Test("a batch may be as large as the largest record needs, and no larger than a segment")
   func batchLimits() async throws {
     let limits = Replica.Configuration(
-      maximumRecordBytes: 5_000, maximumProducerBatchBytes: 10, initialClusterVersion: .released)
+      maximumRecordBytes: 5_000, maximumProducerBatchBytes: 10, initialClusterVersion: .newest)
     try await withReplica(limits) { replica in
       #expect(try await append([.records([value(5_000)])], to: replica)[0].get() == 0)
       guard case .failure(.batchTooLarge) = try await append([.records([value(5_000), value(90)])], to: replica)[0]

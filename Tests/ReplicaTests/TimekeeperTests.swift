@@ -39,7 +39,7 @@ import Testing
     var ages: Ages { Ages(history, now: clock, quorum: QuorumTime(ofOnlyVoter: clock)) }
 
     init(_ events: [Event]) {
-      append(RecordBatch(clusterVersion: .released))
+      append(RecordBatch(clusterVersion: .newest))
       for event in [.restart(error: 0)] + events { apply(event) }
     }
 

@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 # The operator's pods ask for its token themselves; no other pod gets it by chance.
 automountServiceAccountToken: false
 ---
@@ -19,7 +19,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [proglog.io]
     resources: [proglogs]
@@ -99,7 +99,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [proglog.io]
@@ -119,7 +119,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -140,7 +140,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -160,7 +160,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -178,7 +178,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proglog-operator
     app.kubernetes.io/instance: "proglog-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

@@ -21,7 +21,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: logctl
-          image: proglog/logd:0.5.0
+          image: proglog/logd:0.6.0
           # The image has no shell and no sleep. The console runs until it is stopped, with or without servers.
           command: [logctl, console]
           env:

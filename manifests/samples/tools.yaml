@@ -44,7 +44,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: tools
-          image: proglog/tools:0.5.0
+          image: proglog/tools:0.6.0
           command: [sleep, infinity]
           env:
             - {name: KCAT_CONFIG, value: /etc/tools/kcat.conf}

@@ -23,9 +23,7 @@ package struct ClusterVersion: RawRepresentable, Comparable, Hashable, Sendable,
   package static let version5 = ClusterVersion(rawValue: 5)
   /// Merges that keep a batch's codec and remove finished jobs anywhere, and fields for the notes of queues.
   package static let version6 = ClusterVersion(rawValue: 6)
-  /// The newest whose format is final. Only tests let a node go beyond it.
-  package static let released = version5
-  /// The newest that this program can read.
+  /// New clusters begin with this version.
   package static let newest = version6
 
   package var description: String { String(rawValue) }

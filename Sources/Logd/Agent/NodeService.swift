@@ -468,7 +468,6 @@ extension NodeConfiguration {
     var replica = Replica.Configuration(
       maximumRecordBytes: maximumRecordBytes, maximumProducerBatchBytes: maximumBatchBytes, raft: raft,
       initialClusterVersion: ClusterVersion(rawValue: UInt32(initialClusterVersion)))
-    replica.supportedVersion = .enabled
     // An election must fit into it.
     replica.maximumStaleness = maximumStaleness == .zero ? nil : TimeAmount(max(maximumStaleness, electionTimeout * 3))
     replica.producerMemoryBytes = fit(replica.maximumUncommittedBytes, into: memory)

@@ -41,7 +41,7 @@ package struct NodeConfiguration: Sendable, Equatable {
   /// Begin a cluster of this node alone, if it has never been in one.
   package var bootstrap = false
   /// The version of a cluster that this node begins.
-  package var initialClusterVersion = Int(ClusterVersion.enabled.rawValue)
+  package var initialClusterVersion = Int(ClusterVersion.newest.rawValue)
   /// A node to try things on. See ``RawSettings/addDevelopmentDefaults()``.
   package var isDevelopment = false
   /// Members of the cluster that this node is to join.
@@ -163,6 +163,6 @@ extension NodeConfiguration {
   var developmentRegistryPort: Int? {
     let used = [bindAddress.port, rpcPort, httpPort, opsPort] + kafkaListeners.map(\.port)
     let isFree = !used.contains(Self.usualRegistryPort)
-    return isDevelopment && isFree && ClusterVersion.enabled.has(.schemas) ? Self.usualRegistryPort : nil
+    return isDevelopment && isFree ? Self.usualRegistryPort : nil
   }
 }

@@ -235,7 +235,7 @@ extension SettingKey {
       )
     case .initialClusterVersion:
       Setting(
-        .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.enabled.rawValue)), \.initialClusterVersion,
+        .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.newest.rawValue)), \.initialClusterVersion,
         """
         The version of a cluster that this node starts. Choose a lower one if nodes of an earlier release are to join: 1 has \
         no topics, and queues need 4.

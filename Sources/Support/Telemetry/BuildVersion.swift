@@ -2,7 +2,7 @@ import Synchronization
 
 /// The version of all programs of this tree. The charts' `version` and `appVersion` are raised with it.
 package enum BuildVersion {
-  package static let current = "0.5.0"
+  package static let current = "0.6.0"
   /// For HTTP requests: common firewalls refuse one without a User-Agent.
   package static let userAgent = "proglog/\(current)"
 

@@ -8,7 +8,7 @@ extension ReplicationTests.KafkaTests {
   @Suite struct Oracle {
     private static let kafkaHome = ProcessInfo.processInfo.environment["KAFKA_HOME"] ?? ""
     /// The older cluster versions that have topics. In the tests' arguments, `nil` stands for a node with default settings.
-    private static let olderVersions: [UInt32?] = (ClusterVersion.topics.rawValue..<ClusterVersion.released.rawValue)
+    private static let olderVersions: [UInt32?] = (ClusterVersion.topics.rawValue..<ClusterVersion.newest.rawValue)
       .map { $0 }
     /// These two use every file of recorded answers once.
     private static let recordedVersions: [UInt32?] = [nil, ClusterVersion.topics.rawValue]

@@ -168,7 +168,7 @@ import Testing
 
   /// The tests that fill a share take the smallest `limits`, which are those of version 2.
   private func withLeader(limits: StateLimits? = nil, _ body: (Leader) async throws -> Void) async throws {
-    try await ReplicaTests().withReplica(.init(maximumRecordBytes: 1 << 20, initialClusterVersion: .released)) {
+    try await ReplicaTests().withReplica(.init(maximumRecordBytes: 1 << 20, initialClusterVersion: .newest)) {
       replica in
       // A coordinator that is already running notices new limits only at its next count.
       if let limits {

@@ -28,7 +28,7 @@ package final class Replica: Sendable {
     /// The version of a cluster that this node begins with an empty log.
     package var initialClusterVersion: ClusterVersion
     /// The newest version that this node advertises and accepts. Only tests set one that is not released.
-    package var supportedVersion = ClusterVersion.released
+    package var supportedVersion = ClusterVersion.newest
     package var offsetsRetention = DeletionSettings.defaultOffsetsRetention
     /// nil: the node serves what it has, however old that is.
     package var maximumStaleness: TimeAmount? = TimeAmount(Freshness.defaultMaximumStaleness)
