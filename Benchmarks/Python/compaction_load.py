@@ -216,8 +216,7 @@ class ProgLogSide:
     """Each case has a new node, because the whole data directory is measured."""
 
     def __init__(self, site: Site) -> None:
-        # Compaction keeps a batch's codec only from cluster version 6 on.
-        self.cluster = ProgLog(site, 1, environment={"PROGLOG_UNRELEASED_VERSION": "1"})
+        self.cluster = ProgLog(site, 1)
         self.node = self.cluster.nodes["node-0"]
         self.data = site.folder / self.node.name
         self.version = self.node.log_lines("began a cluster")[0]["version"]

@@ -58,8 +58,7 @@ def read_with_kafka_python(address, topic):
 
 
 @pytest.fixture
-def node(monkeypatch):
-    monkeypatch.setenv("PROGLOG_UNRELEASED_VERSION", "1")
+def node():
     with Node(PROGRAMS, "--retention-interval=100ms") as started:
         yield started
 

@@ -18,9 +18,7 @@ def start():
 
         def start(*flags, disk_bytes=None):
             disk = [f"--data-dir={stack.enter_context(small_disk(disk_bytes))}/data"] if disk_bytes else []
-            node = Node(PROGRAMS, "--retention-interval=100ms", *disk, *flags)
-            node.environment = {"PROGLOG_UNRELEASED_VERSION": "1"}
-            return stack.enter_context(node)
+            return stack.enter_context(Node(PROGRAMS, "--retention-interval=100ms", *disk, *flags))
 
         yield start
 

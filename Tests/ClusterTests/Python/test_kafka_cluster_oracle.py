@@ -213,8 +213,7 @@ def recorded(tmp_path_factory):
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     with Site(tmp_path_factory.mktemp("proglog")) as site, Site(tmp_path_factory.mktemp("source")) as other:
-        unreleased = {"PROGLOG_UNRELEASED_VERSION": "1"}
-        ours = ProgLog(site, 3, flags=["--retention-interval=100ms", "--election-timeout=2s"], environment=unreleased)
+        ours = ProgLog(site, 3, flags=["--retention-interval=100ms", "--election-timeout=2s"])
         for node in ours.nodes.values():
             eventually("all vote", lambda node=node: node.metric("proglog_raft_voters") == 3)
         make_gaps(ours)

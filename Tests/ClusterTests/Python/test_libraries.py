@@ -55,7 +55,7 @@ class OurCluster(ProgLog):
 
     def __init__(self, site, flags=()):
         flags = [SMALL_FILES, *flags]
-        super().__init__(site, 3, flags=flags, environment={"PROGLOG_UNRELEASED_VERSION": "1"})
+        super().__init__(site, 3, flags=flags)
         self.members = list(self.nodes.values())
         self.await_replicas()
 

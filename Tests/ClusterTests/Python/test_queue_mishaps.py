@@ -177,8 +177,7 @@ def test_a_job_that_keeps_finished_ones_is_named_early_with_a_remedy_that_works(
 
 
 @pytest.mark.parametrize(("version", "cleanup"), [(5, "delete"), (6, "compact,delete")])
-def test_jobs_that_stay_behind_a_dead_letter_are_named(start, monkeypatch, version, cleanup):
-    monkeypatch.setenv("PROGLOG_UNRELEASED_VERSION", "1")
+def test_jobs_that_stay_behind_a_dead_letter_are_named(start, version, cleanup):
     node = start(f"--initial-cluster-version={version}", "--erase-within=10s")
     node.logctl("topics", "create", "emails", f"--config=cleanup.policy={cleanup}")
     queue = create(node, "emails", "--delete-finished")

@@ -245,7 +245,7 @@ def test_a_log_of_release_0_5_and_its_archive_keep_their_records_in_version_6(tm
     with Site(tmp_path) as site:
         clock = WrongClock(tmp_path)
         clock.set(WRITTEN_AT + 60 - time.time())
-        environment = clock.environment | {"PROGLOG_UNRELEASED_VERSION": "1"}
+        environment = clock.environment
         if is_restored:
             logctl(f"restore s3://backups/logs --data-dir {data}", start_s3(site, GOLDEN / "bucket") | environment)
         else:
