@@ -1,9 +1,9 @@
-"""The load of KafkaBenchmark: three nodes of ProgLog and three brokers of Apache Kafka take the same work.
+"""The load of KafkaBenchmark: servers of ProgLog and as many brokers of Apache Kafka take the same work.
 
 One system runs at a time: idle brokers take up to half a processor for minutes, while their JVMs compile.
 
 The argument is a folder with 30 GB of disk space. WORK is a regular expression that chooses rows by name, and ROUNDS says how many rounds
-follow the one that warms up (default 5). EARLIER_LOGD may name an earlier release with its logctl beside it,
+follow those that warm up (default 5). EARLIER_LOGD may name an earlier release with its logctl beside it,
 which then takes the first rows too. Each row of the result is a line of JSON; progress goes to standard error.
 """
 
@@ -24,13 +24,19 @@ from typing import NamedTuple
 from confluent_kafka.admin import NewTopic
 
 from kafka_peer import BROKER, delete_topics
+from merges import RETENTION_SECONDS, await_merges
 from mirror_clusters import KAFKAS_OWN_JVM, LOGD, Cluster, Kafka, ProgLog, Program, Site, issue_certificates
 from perf_clients import LARGE, Java, Librdkafka, megabytes
-from processor_time import seconds_by_thread
+from processor_time import seconds_by_thread, task_seconds, threads_named
 
 FOLDER, WORK, ROUNDS = sys.argv[1], re.compile(os.environ.get("WORK", "")), int(os.environ.get("ROUNDS") or 5)
 EARLIER_LOGD = os.environ.get("EARLIER_LOGD")
 ZSTD = {**LARGE, "compression.type": "zstd"}
+# Kafka is warm once its compilers take less than this share of its time in a round.
+WARM_COMPILER_SHARE = 0.05
+MOST_WARM_UP_ROUNDS = 15
+# A compiler thread that ended would take its processor time with it.
+JVM = {**KAFKAS_OWN_JVM, "KAFKA_OPTS": "-XX:-UseDynamicNumberOfCompilerThreads"}
 
 
 class Work(NamedTuple):
@@ -49,21 +55,27 @@ class Setup(NamedTuple):
     has_tls: bool = False
     broker_settings: str = ""
     flags: list[str] = []
+    size: int = 3
 
 
+LARGE_BACKLOG = Work("consume", "consume", 900_000, LARGE)
+BACKLOGS = [LARGE_BACKLOG, Work("consume default batches", "consume", 900_000)]
 SETUPS = [
     Setup("", [
         Work("produce, defaults", "produce", 300_000),
         Work("produce, 1,000 partitions", "produce", 300_000, partitions=1000),
         Work("produce, large batches", "produce", 600_000, LARGE),
         Work("produce, large batches with zstd", "produce", 400_000, ZSTD),
-        Work("consume", "consume", 900_000, LARGE),
+        *BACKLOGS,
         Work("one record at a time", "latency", 5000, partitions=1),
         Work("librdkafka produces", "produce", 600_000, uses_java=False),
         Work("librdkafka consumes", "consume", 900_000, uses_java=False)]),
+    Setup("TLS: ", BACKLOGS, has_tls=True),
+    Setup("one server: ", BACKLOGS, size=1),
+    Setup("one server, TLS: ", BACKLOGS, has_tls=True, size=1),
     Setup("TLS and an I/O thread: ", [
         Work("produce, large batches with zstd", "produce", 400_000, ZSTD),
-        Work("consume", "consume", 900_000, LARGE)], has_tls=True, flags=["--io-threads=1"]),
+        LARGE_BACKLOG], has_tls=True, flags=["--io-threads=1"]),
     Setup("Kafka syncs too: ", [
         Work("produce, defaults", "produce", 100_000),
         Work("produce, large batches", "produce", 600_000, LARGE),
@@ -78,6 +90,7 @@ class Round(NamedTuple):
     processor: float
     client_processor: float
     threads: dict[str, float]
+    compilers: float
 
 
 def thread_seconds(node: Program) -> dict[str, float]:
@@ -105,31 +118,42 @@ def prepare(work: Work, clients: tuple[Java, Librdkafka], cluster: Cluster, topi
 
 
 def measure(work: Work, load: Callable[[], float], servers: list[Program], leader: Program | None = None) -> list[Round]:
-    def sample() -> tuple[float, float, dict[str, float]]:
+    compilers = [task for server in servers for task in threads_named(server.process.pid, ("C1 Compiler", "C2 Compiler"))]
+
+    def sample() -> tuple[float, float, dict[str, float], float]:
         # The client is the only child that ends during a round.
         ended = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return sum(server.processor_seconds() for server in servers), ended.ru_utime + ended.ru_stime, thread_seconds(leader) if leader else {}
+        return (sum(server.processor_seconds() for server in servers), ended.ru_utime + ended.ru_stime,
+                thread_seconds(leader) if leader else {}, sum(map(task_seconds, compilers)))
 
-    rounds, gigabytes = [], megabytes(work.records) / 1000
-    for _ in range(1 + ROUNDS):
+    def take_round() -> Round:
         # No round pays for what the one before has left in the page cache.
         os.sync()
         before, figure, after = sample(), load(), sample()
+        gigabytes = megabytes(work.records) / 1000
         threads = {job: (seconds - before[2][job]) / gigabytes for job, seconds in after[2].items()}
-        rounds.append(Round(figure, (after[0] - before[0]) / gigabytes, (after[1] - before[1]) / gigabytes, threads))
-        print(f"{time.strftime('%T')} {'ProgLog' if leader else 'Kafka'}, {work.name}: {figure:.2f}", file=sys.stderr, flush=True)
-    return rounds[1:]
+        turn = Round(figure, (after[0] - before[0]) / gigabytes, (after[1] - before[1]) / gigabytes, threads, (after[3] - before[3]) / gigabytes)
+        print(f"{time.strftime('%T')} {'ProgLog' if leader else 'Kafka'}, {work.name}: {figure:.2f}, {turn.processor:.2f} s/GB", file=sys.stderr, flush=True)
+        return turn
+
+    for _ in range(MOST_WARM_UP_ROUNDS):
+        turn = take_round()
+        if turn.compilers < WARM_COMPILER_SHARE * turn.processor:
+            break
+    return [take_round() for _ in range(ROUNDS)]
 
 
 def measure_proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], certificates: pathlib.Path | None, program: str) -> list[Round]:
     """On new nodes, for a deleted topic would keep its disk space."""
     with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
-        cluster = ProgLog(site, 3, certificates, setup.flags, program)
+        cluster = ProgLog(site, setup.size, certificates, [f"--retention-interval={RETENTION_SECONDS}s", *setup.flags], program)
         if program != LOGD:
             # a48812b begins without topics.
             subprocess.run([pathlib.Path(program).with_name("logctl"), "cluster", "upgrade", "--yes", *cluster.access], check=True,
                            stdout=subprocess.DEVNULL)
         load, leader = prepare(work, clients, cluster, "load"), cluster.leader()
+        if work.kind == "consume":
+            await_merges(cluster.nodes.values())
         rounds = measure(work, load, list(cluster.nodes.values()), leader)
         assert cluster.leader() is leader, "the leader has changed"
         return rounds
@@ -151,6 +175,7 @@ def report(name: str, work: Work, ours: list[Round], theirs: list[Round], earlie
     unit = "ms" if work.kind == "latency" else "MB/s"
     row(name, unit, lambda turn: turn.figure)
     row("  the servers' processor time", "s/GB", lambda turn: turn.processor)
+    row("  the same without Kafka's compilers", "s/GB", lambda turn: turn.processor - turn.compilers)
     row("  the client's processor time", "s/GB", lambda turn: turn.client_processor)
     for job in sorted(ours[0].threads):
         row(f"  the leader's {job}", "s/GB", lambda turn: turn.threads[job], peer=[])
@@ -167,7 +192,7 @@ def run(setup: Setup, works: list[Work]) -> None:
         for work in works:
             ours.append(measure_proglog(setup, work, clients, certificates, LOGD))
             earlier.append(measure_proglog(setup, work, clients, certificates, EARLIER_LOGD) if EARLIER_LOGD and not setup.prefix else [])
-        kafka = Kafka(site, 3, BROKER + setup.broker_settings, KAFKAS_OWN_JVM, certificates)
+        kafka = Kafka(site, setup.size, BROKER + setup.broker_settings, JVM, certificates)
         for work, rounds, earlier_rounds in zip(works, ours, earlier):
             report(setup.prefix + work.name, work, rounds, measure_kafka(kafka, work, clients), earlier_rounds)
 

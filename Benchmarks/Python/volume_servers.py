@@ -6,15 +6,12 @@ import pathlib
 import tempfile
 
 from cloud_volume import Limits, Volume
-from cluster import TIMEOUT, Logd, Program, eventually
+from cluster import TIMEOUT, Logd, Program
+from merges import RETENTION_SECONDS, await_merges
 from network_kafka import CLUSTER_ID, CONTROLLER_PORT, TOOL_JVM
 from network_rig import PORTS
 
 LIMITS = Limits(*map(float, os.environ.get("VOLUME", "3000 125 1").split()))
-# A leader plans the next merge at once, unless it was busy within the last four seconds.
-QUIET_SECONDS = 6
-# Both systems look for expired records this often.
-RETENTION_SECONDS = 2
 BROKER = f"""
     process.roles=broker,controller
     node.id=0
@@ -71,13 +68,7 @@ class ProgLogServers(Servers):
         return node
 
     def await_merges(self) -> None:
-        counts = [-1.0]
-
-        def are_over() -> bool:
-            counts.append(sum(node.metric("proglog_merge_read_bytes_total", 0) for node in self.nodes))
-            return counts[-1] == counts[-2]
-
-        eventually("the merges are over", are_over, every=QUIET_SECONDS)
+        await_merges(self.nodes)
 
 
 class KafkaServer(Servers):

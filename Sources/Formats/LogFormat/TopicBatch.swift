@@ -133,7 +133,10 @@ extension TopicBatch {
   ///
   /// - Parameter mayHaveHoles: whether it may be one that compaction or a mirror has made: one that lacks records, but not
   ///   its last one unless it has none.
-  package init(decoding source: inout ByteBuffer, mayHaveHoles: Bool = false) throws(TopicBatchError) {
+  /// - Parameter isVerified: whether the caller has verified another checksum that covers all these bytes.
+  package init(
+    decoding source: inout ByteBuffer, mayHaveHoles: Bool = false, isVerified: Bool = false
+  ) throws(TopicBatchError) {
     let length = try Self.encodedLength(in: source)
     guard source.readableBytes >= length else {
       throw .incomplete(needed: length, available: source.readableBytes)
@@ -142,6 +145,7 @@ extension TopicBatch {
       preconditionFailure("\(source.readableBytes) readable bytes hold no slice of \(length)")
     }
     let batch = TopicBatch(wellFormed: buffer)
+    if !isVerified { try batch.verifyChecksum() }
     try batch.validate(mayHaveHoles: mayHaveHoles)
     source.moveReaderIndex(forwardBy: length)
     self = batch
@@ -161,10 +165,13 @@ extension TopicBatch {
     return encodedLength
   }
 
-  private func validate(mayHaveHoles: Bool) throws(TopicBatchError) {
+  private func verifyChecksum() throws(TopicBatchError) {
     let expected: UInt32 = field(at: TopicBatchLayout.checksum)
     let found = Self.checksum(of: buffer)
     guard expected == found else { throw .checksum(expected: expected, found: found) }
+  }
+
+  private func validate(mayHaveHoles: Bool) throws(TopicBatchError) {
     guard let codec = TopicCodec(attributes), attributes.isSubset(of: .known) else {
       throw .attributes(attributes.rawValue)
     }

@@ -156,7 +156,7 @@ extension OpenSegment {
         batch.nextOffset > offset
       else { break }
       // The others are likely to be about as large.
-      if found.isEmpty { reader.prefetch(locations.prefix(max(0, maximumBytes) / batch.byteCount)) }
+      if found.isEmpty { reader.prefetch(locations.prefix(max(0, maximumBytes) / batch.byteCount).dropFirst()) }
       found.append(batch)
       bytes += batch.byteCount
       next = batch.nextOffset
@@ -167,17 +167,19 @@ extension OpenSegment {
 
 /// Reads scattered batches of a store, several at once where they are close.
 private struct LocatedBatchReader {
-  /// Batches that are no further apart are read together: reading that much takes no longer than another call.
-  private static let gapBytes: UInt64 = 64 << 10
-  /// Most batches of small records are whole in this.
+  /// Batches that are no further apart come from the disk together, because volumes limit the number of operations.
+  private static let loadedGapBytes = UInt64(BackgroundWindow.operationBytes / 2)
+  /// Most batches of small records are whole in this, and copying it from the page cache costs as much as a system call.
   private static let leastBytes = 8 << 10
+  /// The next batch is expected to be at most a sixteenth larger.
+  private static let slackShare = 16
 
   private let file: any File
   private let limit: UInt64
   private var window = ByteBuffer()
   private var windowStart: UInt64 = 0
   /// How much is read of a batch whose length is not known yet. A producer's batches are of similar size, so this saves a
-  /// second call. For a large one that call costs less than reading a batch that turns out not to fit.
+  /// second call.
   private var expectedBytes = Self.leastBytes
 
   init(_ store: Store, to limit: FilePosition) {
@@ -185,11 +187,18 @@ private struct LocatedBatchReader {
     self.limit = limit.rawValue
   }
 
-  /// Asks the disk at once for all that would take a read of their own, the first one aside.
+  /// Asks the disk for all these batches at once.
   func prefetch(_ locations: ArraySlice<BatchLocation>) {
-    let positions = locations.lazy.map(\.position.rawValue)
-    let apart = zip(positions, positions.dropFirst()).filter { $1 > $0 + Self.gapBytes }
-    apart.map { FileRange(file: file, position: $1, count: expectedBytes) }.load()
+    var ranges: [Range<UInt64>] = []
+    for start in locations.lazy.map(\.position.rawValue) {
+      let end = min(start + UInt64(expectedBytes), limit)
+      if let last = ranges.last, (last.lowerBound...last.upperBound + Self.loadedGapBytes).contains(start) {
+        ranges[ranges.count - 1] = last.lowerBound..<end
+      } else {
+        ranges.append(start..<end)
+      }
+    }
+    ranges.map { FileRange(file: file, position: $0.lowerBound, count: $0.count) }.load()
   }
 
   /// The batch at the first of the locations, the others being those that will be read next. nil when it is not there, or too large.
@@ -199,6 +208,8 @@ private struct LocatedBatchReader {
     guard let position = locations.first?.position.rawValue else { return nil }
     let least = BatchLayout.stampBytes + TopicBatchLayout.payload
     var needed = least
+    // A batch that is unlikely to fit is read only if its header says that it does.
+    if expectedBytes - expectedBytes / Self.slackShare > maximumBytes { expectedBytes = Self.leastBytes }
     while true {
       let bytes = try bytes(at: position, count: needed, locations)
       guard bytes.readableBytes >= least else { return nil }
@@ -207,7 +218,7 @@ private struct LocatedBatchReader {
         return nil
       }
       if bytes.readableBytes >= whole {
-        expectedBytes = whole < Self.gapBytes ? max(Self.leastBytes, whole + whole / 16) : Self.leastBytes
+        expectedBytes = max(Self.leastBytes, whole + whole / Self.slackShare)
         // A slice would keep the batches of other partitions in memory.
         var source =
           window.readableBytes > 2 * whole ? ByteBuffer(bytes: bytes.readableBytesView.prefix(whole)) : bytes
@@ -233,7 +244,9 @@ private struct LocatedBatchReader {
       var end = position
       for next in locations.lazy.map(\.position.rawValue) {
         // A damaged index may say anything, so that they need not ascend.
-        guard next >= end, next - end <= Self.gapBytes, next - position < UInt64(StoreCursor.scanWindow) else { break }
+        guard next >= end, next - end <= Self.leastBytes, next - position < UInt64(StoreCursor.scanWindow) else {
+          break
+        }
         end = next
       }
       let wanted = max(count, Int(end - position) + expectedBytes)

@@ -198,7 +198,8 @@ struct MergedFileReader {
         let time = try bytes.readTime()
         let contents: MergedBatch.Contents =
           try partition == .log
-          ? .log(RecordBatch(decoding: &bytes)) : .topic(TopicBatch(decoding: &bytes, mayHaveHoles: true))
+          ? .log(RecordBatch(decoding: &bytes))
+          : .topic(TopicBatch(decoding: &bytes, mayHaveHoles: true, isVerified: true))
         batches.append(MergedBatch(contents: contents, appendTime: time))
       }
     } catch { throw file.damaged(at: block.position, "\(error)") }

@@ -81,7 +81,18 @@ package final class DiskFile: File {
     posix_fadvise(descriptor, off_t(position), off_t(count), POSIX_FADV_WILLNEED)
   }
 
-  func awaitLoading(at position: UInt64, count: Int) { _ = try? readNow(at: position + UInt64(count) - 1, count: 1) }
+  func awaitLoading(at position: UInt64, count: Int) {
+    _ = try? readMissing(at: position + UInt64(count) - 1, count: 1)
+  }
+
+  /// Reads bytes that the page cache lacked. If it still lacks them, the file system has a cache of its own.
+  private func readMissing(at position: UInt64, count: Int) throws(LogError) -> ByteBuffer {
+    let bytes = try readNow(at: position, count: count)
+    if bytes.readableBytes > 0, !isCached(at: position, count: 1) {
+      scheduler?.seesPageCache.store(false, ordering: .relaxed)
+    }
+    return bytes
+  }
 
   package func evict() { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }
 
@@ -105,7 +116,7 @@ package final class DiskFile: File {
     }
     guard !isCached(at: position, count: range.count) else { return try readNow(at: position, count: count) }
     var bytes = ByteBuffer()
-    try scheduler.background([range]) { (_) throws(LogError) in bytes = try readNow(at: position, count: count) }
+    try scheduler.background([range]) { (_) throws(LogError) in bytes = try readMissing(at: position, count: count) }
     return bytes
   }
 

@@ -12,7 +12,8 @@ final class DiskScheduler: Sendable {
   /// Only its holder asks the window, so that threads are admitted in the order of their arrival.
   private let turnstile = Mutex(())
   private let changed = Semaphore()
-  /// On overlayfs and ZFS, the kernel calls no page cached. Reads wait only once it has called one so.
+  /// On overlayfs the kernel calls no page cached, and on ZFS only those of mapped files. Reads wait once it has called
+  /// one cached, and until it denies one that was just read.
   let seesPageCache = Atomic(false)
 
   var yields: Bool { state.withLock { $0.window.yields(at: .now()) } }
