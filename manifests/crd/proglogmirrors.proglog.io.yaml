@@ -63,23 +63,25 @@ spec:
                     secret:
                       description: >-
                         A Secret with the key client.properties and the files that it names, mounted at /etc/proglog-source. The copier
-                        restarts when it changes. Absent means no TLS and no login.
+                        restarts when it changes. If omitted, the copier uses no TLS and no login.
                       type: string
                       minLength: 1
                       maxLength: 253
                 topics: {description: A regular expression for the topics to copy., type: string, minLength: 1, maxLength: 8192}
                 groups: {description: A regular expression for the groups whose offsets are copied., type: string, minLength: 1, maxLength: 8192}
                 rate:
-                  description: The most bytes to copy in a second, as a number or a size such as 20MB. Absent means no limit.
+                  description: >-
+                    The maximum number of bytes to copy per second, as a number or a size such as 20MB. If omitted,
+                    there is no limit.
                   x-kubernetes-int-or-string: true
                   pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                 acls: {description: Whether the source's ACLs and quotas are copied too., type: boolean, default: false}
                 renames:
-                  description: Topics that get another name, from the source's name to the new one. They are copied whatever topics says.
+                  description: Maps topic names at the source to new names. These topics are copied even if spec.topics does not match them.
                   type: object
                   maxProperties: 256
                   additionalProperties: {type: string, minLength: 1, maxLength: 249, pattern: '^[A-Za-z0-9._-]+$'}
-                suspend: {description: Whether the copier is stopped. It goes on where it was., type: boolean, default: false}
+                suspend: {description: True stops the copier. It later resumes where it stopped., type: boolean, default: false}
                 podAnnotations:
                   description: Annotations of the copier's pod.
                   type: object
@@ -91,18 +93,18 @@ spec:
                   maxProperties: 64
                   additionalProperties: {type: string, maxLength: 63}
                 nodeSelector:
-                  description: Labels that the copier's node must have. Absent means those that the log asks for.
+                  description: Labels that the copier's node must have. Defaults to the ProgLog's nodeSelector.
                   type: object
                   maxProperties: 64
                   additionalProperties: {type: string, maxLength: 63}
                 tolerations:
-                  description: Taints that the copier's pod tolerates, as in a pod's spec. Absent means those of the log.
+                  description: Taints that the copier's pod tolerates, as in a pod's spec. Defaults to those of the ProgLog.
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: atomic
                   items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 resources:
-                  description: Of the copier's container. Absent means requests of 100m and 192Mi.
+                  description: Resource requests and limits of the copier's container. Defaults to requests of 100m and 192Mi.
                   type: object
                   properties:
                     requests: {type: object, maxProperties: 16, additionalProperties: {x-kubernetes-int-or-string: true}}
@@ -112,11 +114,11 @@ spec:
               type: object
               properties:
                 observedGeneration: {description: The metadata.generation that this status refers to., type: integer, format: int64}
-                topics: {description: How many topics the mirror has; promoted ones count., type: integer, format: int64}
-                promotedTopics: {description: How many of them are open to producers., type: integer, format: int64}
-                lag: {description: Offsets that the source has and the log lacks., type: integer, format: int64}
+                topics: {description: "The number of topics in the mirror, including promoted ones.", type: integer, format: int64}
+                promotedTopics: {description: "The number of promoted topics, which accept producers.", type: integer, format: int64}
+                lag: {description: The number of offsets that have not been copied yet., type: integer, format: int64}
                 stalledPartitions: {description: Partitions that are not being copied., type: integer, format: int64}
-                lateOffsets: {description: Offsets that the source gave out in topics after their promotion., type: integer, format: int64}
+                lateOffsets: {description: The number of offsets that were written at the source to topics after their promotion., type: integer, format: int64}
                 conditions:
                   description: Ready, which is True while the copier runs, reports, and has no problem.
                   type: array

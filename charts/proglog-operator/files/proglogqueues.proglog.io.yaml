@@ -25,7 +25,7 @@ spec:
           jsonPath: .spec.log.name
         - name: Queue
           type: string
-          description: The queue's name in the log.
+          description: The queue's name in the cluster.
           jsonPath: .status.queue
         - name: Topics
           type: string
@@ -74,14 +74,14 @@ spec:
                       minLength: 1
                       maxLength: 52
                     namespace:
-                      description: Its namespace. Absent means that of this resource.
+                      description: Its namespace. Defaults to that of this resource.
                       type: string
                       minLength: 1
                       maxLength: 63
                 queue:
                   description: >-
-                    The queue's name in the log, with up to 249 letters, digits, dots, underscores and dashes. Absent means the name of this resource.
-                    Another name is another queue; what whenDeleted says then happens to the one before.
+                    The queue's name in the cluster, with up to 249 letters, digits, dots, underscores and dashes. Defaults to the name of this
+                    resource. Changing it selects another queue, and whenDeleted applies to the previous one.
                   type: string
                   minLength: 1
                   maxLength: 249
@@ -95,14 +95,14 @@ spec:
                   maxItems: 64
                   x-kubernetes-list-type: set
                   items:
-                    description: A topic's name in the log.
+                    description: A topic's name in the cluster.
                     type: string
                     maxLength: 249
                     pattern: '^[A-Za-z0-9._-]+$'
                 deadLetterTopic:
                   description: >-
                     The topic for records that are rejected or reach the delivery limit. It needs errors.deadletterqueue.group.enable in its config.
-                    Absent means that such records are dropped.
+                    If omitted, such records are dropped.
                   type: string
                   maxLength: 249
                   pattern: '^[A-Za-z0-9._-]+$'
@@ -118,8 +118,8 @@ spec:
                 whenDeleted:
                   description: >-
                     What happens to the queue when this resource is deleted. Retain keeps it with its progress, and a resource of the same name takes it over.
-                    Delete deletes it ten minutes later, unless it has workers then; status.pendingQueueDeletions of the ProgLog says when, and how
-                    to call that off. Its topics stay in both cases.
+                    Delete deletes it ten minutes later, unless it has workers then; status.pendingQueueDeletions of the ProgLog says when, and how to cancel
+                    it. Its topics stay in both cases.
                   type: string
                   enum: [Retain, Delete]
                   default: Retain
@@ -138,7 +138,7 @@ spec:
                   type: integer
                   format: int64
                 queue:
-                  description: The queue's name in the log.
+                  description: The queue's name in the cluster.
                   type: string
                 clusterID:
                   description: The cluster in which the queue was last served. If it disappears from that one, it is not created again.
@@ -164,7 +164,7 @@ spec:
                         description: The reason in one word, for programs.
                         type: string
                       message:
-                        description: A sentence for people.
+                        description: A human-readable message.
                         type: string
                       lastTransitionTime:
                         description: When the status last changed from one value to another.

@@ -50,7 +50,7 @@ spec:
           priority: 1
         - name: Endpoint
           type: string
-          description: Where clients in the cluster connect.
+          description: Where clients inside Kubernetes connect.
           jsonPath: .status.endpoint
           priority: 1
         - name: Image
@@ -64,8 +64,8 @@ spec:
       schema:
         openAPIV3Schema:
           description: >-
-            A ProgLog is one append-only commit log, replicated by servers (logd) in a StatefulSet, with a Service for
-            each pod. `kubectl explain proglog.spec` describes its settings.
+            A ProgLog is one cluster of servers (logd) that replicate a commit log. They run in a StatefulSet, with a
+            Service for each pod. `kubectl explain proglog.spec` describes its settings.
           type: object
           required: [spec]
           x-kubernetes-validations:
@@ -86,8 +86,8 @@ spec:
               properties:
                 name:
                   description: >-
-                    Part of the names and labels of all objects created for the log. At most 52 characters, a-z, 0-9 and
-                    -, starting with a letter.
+                    Part of the names and labels of all objects created for the cluster. At most 52 characters, a-z, 0-9
+                    and -, starting with a letter.
                   type: string
                   maxLength: 52
                   pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$'
@@ -95,8 +95,8 @@ spec:
             # Maps are nullable: when a server-side apply takes the last entry out of one, the API server leaves null in its place.
             spec:
               description: >-
-                The desired state. Every field is optional; `spec: {}` is a working log with three servers.
-                A duration is one or more numbers with ms, s, m, h, d or w, such as 7d or 1h30m.
+                The desired state. Every field is optional; `spec: {}` is a working cluster with three servers. A
+                duration is one or more numbers with ms, s, m, h, d or w, such as 7d or 1h30m.
               type: object
               x-kubernetes-validations:
                 - rule: >-
@@ -108,9 +108,9 @@ spec:
               properties:
                 replicas:
                   description: >-
-                    The number of servers that hold the log. It is odd: 1 tolerates no failure, 3 tolerate one, 5
-                    tolerate two; an even number would tolerate no more than the odd one below it. Servers are added and
-                    removed one at a time, each as a learner first, so that no record is at risk.
+                    The number of voting servers. It is odd: 1 tolerates no failure, 3 tolerate one, 5 tolerate two; an
+                    even number would tolerate no more than the odd one below it. Servers are added and removed one at a
+                    time, each as a learner first, so that no record is at risk.
                   type: integer
                   format: int32
                   minimum: 1
@@ -119,17 +119,17 @@ spec:
                   default: 3
                 readers:
                   description: >-
-                    The number of further servers that serve consumers, and never vote or lead. Each has all records,
-                    and a volume like the others. They need at least three replicas. Adding the first reader or removing
-                    the last restarts the voters.
+                    The number of read replicas, which are additional servers that serve consumers and never vote or
+                    lead. Each has all records, and a volume like the others. They need spec.replicas of at least 3.
+                    Adding the first read replica or removing the last restarts the voters.
                   type: integer
                   format: int32
                   minimum: 0
                   maximum: 16
                 readerPods:
                   description: >-
-                    The resources and placement of readers. Each field replaces the one of the same name for them.
-                    Changing one restarts only the readers.
+                    The resources and placement of read replicas. For them, each field replaces the field of the same
+                    name in the spec. Changing one restarts only the read replicas.
                   type: object
                   properties:
                     resources:
@@ -248,8 +248,8 @@ spec:
                   properties:
                     maxStoreBytes:
                       description: >-
-                        The size in bytes at which a segment's store is full and a new segment starts. Retention deletes
-                        whole segments.
+                        The size in bytes at which a segment's store is full and a new segment starts. Topics share
+                        segments, and merges reclaim the space of expired records.
                       type: integer
                       format: int64
                       minimum: 2097152
@@ -275,7 +275,8 @@ spec:
                     retentionBytes:
                       description: >-
                         The size in bytes that topics without retention of their own share, except compacted ones. If
-                        omitted or 0, there is no size limit. Keep it well below storage.size.
+                        omitted or 0, there is no size limit. Keep it well below storage.size: a volume needs 1.5 times
+                        the retained data, plus nine segments.
                       type: integer
                       format: int64
                       minimum: 0
@@ -291,7 +292,7 @@ spec:
                     offsetsRetention:
                       description: >-
                         How long an unused consumer group keeps its offsets, as Kafka's offsets.retention.minutes, such as
-                        45d. Time in which the log is down or hibernated does not count. If omitted, 7d.
+                        45d. Time in which the cluster is down or hibernated does not count. If omitted, 7d.
                       type: string
                       minLength: 2
                       maxLength: 24
@@ -339,9 +340,9 @@ spec:
                     size:
                       description: >-
                         The size of each volume, as a Kubernetes quantity such as 500Mi or 10Gi. Volumes grow while the
-                        servers run, if the storage class allows it. With three servers or more, lowering it gives
-                        each one a new volume in turn, if the records fill at most 60 % of that. Otherwise the volumes
-                        stay, and the Degraded condition says so.
+                        servers run, if the storage class allows it. With three servers or more, lowering it gives each
+                        one a new volume in turn, if the records fill at most 60% of that. Otherwise the volumes stay,
+                        and the Degraded condition says so.
                       type: string
                       maxLength: 32
                       pattern: '^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$'
@@ -356,34 +357,36 @@ spec:
                       pattern: '^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$'
                     storageClassName:
                       description: >-
-                        The storage class. Defaults to the cluster's. With three servers or more, changing it gives each
-                        one a new volume in turn; a single server keeps its volume, and the Degraded condition says so.
+                        The storage class. If omitted, the default class of Kubernetes; a new Amazon EKS cluster has
+                        none. With three servers or more, changing it gives each one a new volume in turn; a single
+                        server keeps its volume, and the Degraded condition says so.
                       type: string
                       minLength: 1
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                     retention:
-                      description: What happens to volume claims that are no longer used.
+                      description: What happens to PVCs that are no longer used.
                       type: object
                       default: {}
                       properties:
                         whenDeleted:
                           description: >-
-                            Whether deleting the ProgLog keeps the claims (Retain), so that a new ProgLog of the same
-                            name has the records again, or deletes them with all records (Delete).
+                            Whether deleting the ProgLog keeps the PVCs (Retain), so that a new ProgLog of the same name
+                            has the records again, or deletes them with all records (Delete).
                           type: string
                           enum: [Retain, Delete]
                           default: Retain
                         whenScaled:
                           description: >-
-                            Whether to keep or delete a server's claim when a smaller spec.replicas removes the server.
-                            Even with its old claim, a server that comes back is a new member and copies the log again.
+                            Whether to keep or delete a server's PVC when a smaller spec.replicas removes the server.
+                            Even with its old PVC, a server that comes back joins as a new server and copies all records
+                            again.
                           type: string
                           enum: [Retain, Delete]
                           default: Delete
                 access:
                   description: >-
-                    The Services of the individual pods, through which clients outside the cluster reach each server,
+                    The Services of the individual pods, through which clients outside Kubernetes reach each server,
                     above all the leader. Their addresses are advertised to clients and included in the servers'
                     certificates. Changing them restarts nothing.
                   type: object
@@ -391,8 +394,8 @@ spec:
                   properties:
                     type:
                       description: >-
-                        LoadBalancer gives every pod an address outside the cluster, NodePort a port on every node,
-                        ClusterIP an address inside the cluster.
+                        LoadBalancer gives every pod an address outside Kubernetes, NodePort a port on every node,
+                        ClusterIP an address inside Kubernetes.
                       type: string
                       enum: [LoadBalancer, NodePort, ClusterIP]
                       default: LoadBalancer
@@ -431,8 +434,8 @@ spec:
                         pattern: '^[0-9A-Fa-f:.]+/[0-9]{1,3}$'
                     loadBalancerClass:
                       description: >-
-                        The load balancer implementation to use. Defaults to the cluster's. Only for type LoadBalancer.
-                        Kubernetes does not allow changing it on a Service that has one.
+                        The load balancer implementation to use. Defaults to that of Kubernetes. Only for type
+                        LoadBalancer. Kubernetes does not allow changing it on a Service that has one.
                       type: string
                       minLength: 1
                       maxLength: 253
@@ -536,8 +539,8 @@ spec:
                   properties:
                     type:
                       description: >-
-                        ClusterIP gives an address inside the cluster, NodePort a port on every node, LoadBalancer an
-                        address outside the cluster.
+                        ClusterIP gives an address inside Kubernetes, NodePort a port on every node, LoadBalancer an
+                        address outside Kubernetes.
                       type: string
                       enum: [ClusterIP, NodePort, LoadBalancer]
                       default: ClusterIP
@@ -576,8 +579,8 @@ spec:
                         pattern: '^[0-9A-Fa-f:.]+/[0-9]{1,3}$'
                     loadBalancerClass:
                       description: >-
-                        The load balancer implementation to use. Defaults to the cluster's. Only for type LoadBalancer.
-                        Kubernetes does not allow changing it on a Service that has one.
+                        The load balancer implementation to use. Defaults to that of Kubernetes. Only for type
+                        LoadBalancer. Kubernetes does not allow changing it on a Service that has one.
                       type: string
                       minLength: 1
                       maxLength: 253
@@ -610,10 +613,10 @@ spec:
                       pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
                 replaceAfter:
                   description: >-
-                    When a quorum has worked for this long while a server's node was unready, deleted or drained, a new
-                    server copies the log, if it has a node apart from the other voters. The old volume is kept until it
-                    votes. 10s to 8760h, such as 15m: longer than a node takes to reboot. Without it, the status names an
-                    annotation that replaces a server.
+                    Replaces a server whose node has been unready, deleted or drained for this long, if the new server
+                    can have a node apart from the other voters. Only time with a working quorum counts. The old volume
+                    is kept until the new server votes. From 10s to 8760h; choose more than a node takes to reboot, such
+                    as 15m. If omitted, the status names an annotation that replaces the server.
                   type: string
                   minLength: 2
                   maxLength: 24
@@ -623,8 +626,9 @@ spec:
                       message: must be 10s to 8760h
                 rolloutDeadline:
                   description: >-
-                    The time in which a server must become ready after its pod was changed; otherwise the change is taken
-                    back. A server that opens its log or catches up is waited for. 10s to 8760h; 10m without it.
+                    The time in which a server must become ready after its pod was changed; otherwise the change is
+                    rolled back. The operator waits for a server that is opening its log or catching up. From 10s to
+                    8760h. Defaults to 10m.
                   type: string
                   minLength: 2
                   maxLength: 24
@@ -648,11 +652,11 @@ spec:
                   properties:
                     mode:
                       description: >-
-                        Managed: the operator runs a certificate authority for this log, keeps it in the Secret NAME-ca,
-                        and issues and renews all certificates. Secrets: certificates come from Secrets written by
-                        something else, such as cert-manager. Disabled: plaintext, and anyone who can reach a server may
-                        do everything. A change takes effect only while the log is hibernated; status.tlsMode shows the
-                        mode in force.
+                        Managed: the operator runs a certificate authority for this cluster, keeps it in the Secret
+                        NAME-ca, and issues and renews all certificates. Secrets: certificates come from Secrets written
+                        by something else, such as cert-manager. Disabled: plaintext, and anyone who can reach a server
+                        may do everything. A change takes effect only while the cluster is hibernated; status.tlsMode
+                        shows the mode in force.
                       type: string
                       enum: [Managed, Secrets, Disabled]
                       default: Managed
@@ -705,7 +709,7 @@ spec:
                       required: [name]
                       properties:
                         name:
-                          description: The name of the issuer. An Issuer must be in the log's namespace.
+                          description: The name of the issuer. An Issuer must be in the ProgLog's namespace.
                           type: string
                           minLength: 1
                           maxLength: 253
@@ -765,7 +769,9 @@ spec:
                             maxLength: 512
                             pattern: '^[^\x00-\x1F\x7F]+$'
                           object:
-                            description: What the rule applies to. * is the topic log; otherwise a topic, a group or a transactional ID.
+                            description: >-
+                              The name of a topic, a group or a transactional ID, or a prefix followed by *. A single *
+                              means the built-in topic `log`, and ** means every name.
                             type: string
                             minLength: 1
                             maxLength: 512
@@ -797,9 +803,9 @@ spec:
                 users:
                   description: >-
                     Clients. In mode Managed or with tls.issuerRef, each gets a Secret of type kubernetes.io/tls with its certificate, key and
-                    ca.crt, the servers' addresses (addrs, http-addrs) and configurations for logctl and Kafka's clients. The
-                    operator keeps the Secret up to date and deletes it with the user; status.users has its name.
-                    Otherwise, a user only grants the actions to certificates with that common name.
+                    ca.crt, the servers' addresses (addrs, http-addrs) and configurations for logctl and Kafka clients. The operator keeps the
+                    Secret up to date and deletes it with the user; status.users has its name. Otherwise, a user only grants the actions to
+                    certificates with that common name.
                   type: array
                   maxItems: 256
                   x-kubernetes-list-type: map
@@ -818,7 +824,8 @@ spec:
                         pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.@+]*[A-Za-z0-9])?$'
                       actions:
                         description: >-
-                          What the client may do: one or more of produce, consume, admin and monitor.
+                          One or more of produce, consume, admin and monitor. Of the topics, produce and consume cover
+                          only the built-in topic `log`; use spec.acl.rules for others.
                         type: array
                         minItems: 1
                         maxItems: 4
@@ -833,7 +840,7 @@ spec:
                         type: object
                         properties:
                           labels:
-                            description: Labels of the Secret, in addition to the log's commonLabels.
+                            description: Labels of the Secret, in addition to the ProgLog's commonLabels.
                             type: object
                             nullable: true
                             maxProperties: 64
@@ -939,7 +946,7 @@ spec:
                 securityContext:
                   description: >-
                     Merged over the pods' default security context, which satisfies the restricted Pod Security
-                    standard. A field set to "" is omitted, so that the cluster chooses. Changing it restarts the
+                    standard. A field set to "" is omitted, so that Kubernetes chooses. Changing it restarts the
                     servers.
                   type: object
                   nullable: true
@@ -955,9 +962,9 @@ spec:
                   default: 60
                 commonLabels:
                   description: >-
-                    Labels for every object created for the log, including pods and volume claims, such as a cost
-                    centre. Labels set for individual objects take precedence. The prefixes app.kubernetes.io/ and
-                    proglog.io/ are reserved for the operator. Changing them restarts the servers.
+                    Labels for every object created for the cluster, including pods and PVCs, such as a cost center.
+                    Labels set for individual objects take precedence. The prefixes app.kubernetes.io/ and proglog.io/
+                    are reserved for the operator. Changing them restarts the servers.
                   type: object
                   nullable: true
                   maxProperties: 64
@@ -967,8 +974,8 @@ spec:
                     pattern: '^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$'
                 commonAnnotations:
                   description: >-
-                    Annotations for every object created for the log, as with commonLabels. Changing them restarts the
-                    servers.
+                    Annotations for every object created for the cluster, as with commonLabels. Changing them restarts
+                    the servers.
                   type: object
                   nullable: true
                   maxProperties: 64
@@ -1106,7 +1113,7 @@ spec:
                         maxLength: 1024
                         pattern: '^/.*$'
                 networkPolicy:
-                  description: Who can reach the servers. Needs a cluster network that enforces NetworkPolicies.
+                  description: Who can reach the servers. Needs a network that enforces NetworkPolicies.
                   type: object
                   default: {}
                   properties:
@@ -1160,8 +1167,8 @@ spec:
                         pattern: '^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$'
                 grants:
                   description: >-
-                    Which topics the ProgLogTopics, ProgLogQueues and ProgLogUsers of other namespaces may name. Those in the log's own namespace may name all.
-                    Where prefixes overlap, a name belongs to the longest. A namespace without a grant gets no credentials.
+                    Which topics the ProgLogTopics, ProgLogQueues and ProgLogUsers of other namespaces may name. Those in the ProgLog's own namespace may name
+                    all. Where prefixes overlap, a name belongs to the longest. A namespace without a grant gets no credentials.
                   type: array
                   maxItems: 256
                   x-kubernetes-list-type: atomic
@@ -1177,7 +1184,7 @@ spec:
                         maxLength: 63
                         pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                       prefix:
-                        description: How the names of its topics, consumer groups and transactional IDs begin, such as `shop.`.
+                        description: The prefix of the team's topics, consumer groups and transactional IDs, such as `shop.`.
                         type: string
                         minLength: 1
                         maxLength: 249
@@ -1196,26 +1203,32 @@ spec:
                           maxLength: 64
                           pattern: '^[A-Za-z0-9][A-Za-z0-9._/-]*$'
                       limits:
-                        description: What its topics may use together. Whoever goes beyond a rate waits; everything else is refused.
+                        description: >-
+                          Limits for all topics of the grant together. A client that exceeds a rate is slowed down. A
+                          request that exceeds another limit is refused.
                         type: object
                         default: {}
                         properties:
                           produceRate:
-                            description: Bytes a second that may be appended, as a number or a size such as 10Mi or 10MiB. Absent means no limit.
+                            description: >-
+                              Bytes per second that may be appended, as a number or a size such as 10Mi or 10MiB. If
+                              omitted, there is no limit.
                             x-kubernetes-int-or-string: true
                             maxLength: 24
                             pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                             minimum: 1
                             maximum: 1125899906842624
                           consumeRate:
-                            description: Bytes a second that may be read from each server, as a number or a size such as 50Mi. Absent means no limit.
+                            description: >-
+                              Bytes per second that may be read from each server, as a number or a size such as 50Mi. If
+                              omitted, there is no limit.
                             x-kubernetes-int-or-string: true
                             maxLength: 24
                             pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                             minimum: 1
                             maximum: 1125899906842624
                           partitions:
-                            description: How many partitions the topics may have in all. Absent means no limit.
+                            description: How many partitions the topics may have in all. If omitted, there is no limit.
                             type: integer
                             format: int64
                             minimum: 0
@@ -1223,7 +1236,7 @@ spec:
                           keptBytes:
                             description: >-
                               How many bytes the topics may be set to keep in all, which is retentionBytes times the partitions of each: a number, or a size
-                              such as 20Gi. Absent means no limit.
+                              such as 20Gi. If omitted, there is no limit.
                             x-kubernetes-int-or-string: true
                             maxLength: 24
                             pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
@@ -1232,7 +1245,7 @@ spec:
                 proxyProtocolFrom:
                   description: >-
                     The address ranges of load balancers that may name their clients with the PROXY protocol, such as 10.0.1.0/24. Anything in these
-                    ranges can claim any address. Changing it restarts the servers one at a time. Servers of release 0.4.0 and earlier ignore it.
+                    ranges can claim any address. Changing it restarts the servers one at a time. Images up to 0.4.0 ignore it.
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: set
@@ -1243,13 +1256,14 @@ spec:
                     pattern: '^[0-9A-Fa-f:.]+/[0-9]{1,3}$'
                 schemaRegistry:
                   description: >-
-                    True serves Confluent's schema registry API on port 8081 of the log's Service, and adds its settings to users' Secrets. It needs
-                    version 5 of the cluster. Changing it restarts the servers one at a time. Absent means false, which keeps the stored schemas.
+                    True serves Confluent's schema registry API on port 8081 of the cluster's Service, and adds its settings to users' Secrets. It
+                    needs cluster version 5 or later. Changing it restarts the servers one at a time. Defaults to false, which keeps the stored
+                    schemas.
                   type: boolean
                 versionDelay:
                   description: >-
-                    How long all servers must have supported a newer version of the cluster before the operator raises it. From then on, servers of an earlier release
-                    cannot come back; until then, setting the image back works. An empty log of version 1 does not wait.
+                    How long all servers must have supported a newer cluster version before the operator raises it. From then on, servers of an earlier release cannot
+                    come back; until then, setting the image back works. An empty cluster of version 1 does not wait.
                   type: string
                   maxLength: 24
                   pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
@@ -1261,7 +1275,7 @@ spec:
                   properties:
                     external:
                       description: >-
-                        How clients outside the cluster reach the servers, on port 9094.
+                        How clients outside Kubernetes reach the servers, on port 9094.
                       type: object
                       x-kubernetes-validations:
                         - rule: '!has(self.gateway) || !has(self.ingressClassName)'
@@ -1342,8 +1356,8 @@ spec:
                           description: >-
                             A Secret whose tls.crt and tls.key port 9094 presents instead of the servers' own
                             certificates. It must cover the bootstrap host and every broker's host. Clients'
-                            certificates are still verified against the log's authority. Setting or changing the name
-                            restarts the servers; a renewal does not.
+                            certificates are still verified against the cluster's authority. Setting or changing the
+                            name restarts the servers; a renewal does not.
                           type: string
                           minLength: 1
                           maxLength: 253
@@ -1407,7 +1421,7 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                     listeners:
                       description: >-
-                        Further ports for Kafka's clients, each with its own security. The ports 9092 and 9094 stay as they are. Adding,
+                        Further ports for Kafka clients, each with its own security. The ports 9092 and 9094 stay as they are. Adding,
                         changing or removing one restarts the servers.
                       type: array
                       maxItems: 8
@@ -1445,14 +1459,16 @@ spec:
                             minimum: 1024
                             maximum: 65535
                           type:
-                            description: The type of its Service. Absent means internal, which is ClusterIP. The others need oneAddress.
+                            description: The type of its Service. Defaults to internal, which is ClusterIP. The others need oneAddress.
                             type: string
                             enum: [internal, nodeport, loadbalancer]
                           tls:
-                            description: Whether it has TLS. Without it, anyone on the way can read records, passwords and tokens.
+                            description: Whether it has TLS. Without it, anyone on the network path can read records, passwords and tokens.
                             type: boolean
                           authentication:
-                            description: How its clients log in. Absent means that they do not, and have the rights of the user ANONYMOUS.
+                            description: >-
+                              How the listener's clients log in. If omitted, they do not log in, and have the
+                              permissions of the user ANONYMOUS.
                             type: object
                             required: [type]
                             properties:
@@ -1465,13 +1481,13 @@ spec:
                           oneAddress:
                             description: >-
                               The HOST:PORT at which clients reach all servers, such as that of the load balancer or of a port-forward.
-                              They see one broker there. Absent means that each server advertises its name inside the cluster.
+                              They see one broker there. If omitted, each server advertises its name inside Kubernetes.
                             type: string
                             maxLength: 261
                             pattern: '^([-A-Za-z0-9_.]+|\[[0-9A-Fa-f:.]+\]):[1-9][0-9]{0,4}$'
                           networkPolicyPeers:
                             description: >-
-                              Who can reach the port, as in the `from` of a NetworkPolicy. Absent means spec.networkPolicy.clients. If
+                              Who can reach the port, as in the `from` of a NetworkPolicy. Defaults to spec.networkPolicy.clients. If
                               empty, nobody can, except by a port-forward.
                             type: array
                             maxItems: 64
@@ -1495,7 +1511,7 @@ spec:
                                   maxLength: 49
                                   pattern: '^[0-9A-Fa-f:.]+/[0-9]{1,3}$'
                               bootstrap:
-                                description: Its Service.
+                                description: Settings of the listener's Service.
                                 type: object
                                 properties:
                                   nodePort:
@@ -1524,18 +1540,18 @@ spec:
                                     maxLength: 253
                                     pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                                   certificate:
-                                    description: The Secret's key with the certificate. Absent means tls.crt.
+                                    description: The Secret's key with the certificate. Defaults to tls.crt.
                                     type: string
                                     maxLength: 63
                                     pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
                                   key:
-                                    description: The Secret's key with the private key. Absent means tls.key.
+                                    description: The Secret's key with the private key. Defaults to tls.key.
                                     type: string
                                     maxLength: 63
                                     pattern: '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'
                     usersSecret:
                       description: >-
-                        A Secret whose key `users.yaml` lists the users who log in with a password (SASL). `spec.acl` says what they may do. Absent means that
+                        A Secret whose key `users.yaml` lists the users who log in with a password (SASL). `spec.acl` says what they may do. If omitted,
                         clients need certificates.
                       type: string
                       minLength: 1
@@ -1544,43 +1560,45 @@ spec:
                     userPasswords:
                       description: >-
                         Whether ProgLogUsers can have generated passwords (their spec.authentication). It needs spec.tls.mode Managed or an issuerRef. Changing it
-                        restarts the servers. Absent means false.
+                        restarts the servers. Defaults to false.
                       type: boolean
                     autoCreatePartitions:
-                      description: How many partitions a topic gets that a client names first. Absent means that such a topic is an error.
+                      description: >-
+                        Creates a topic with this many partitions when a client first uses it. If omitted, topics are
+                        not created automatically.
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 10000
                 archive:
-                  description: Copies the log to object storage all the time, so that any second can be restored.
+                  description: Backs the cluster up continuously to object storage, so that you can restore it to any second.
                   type: object
                   required: [url]
                   properties:
                     url:
-                      description: The bucket and a folder in it, as `s3://BUCKET/FOLDER`. Each cluster has a folder of its own below.
+                      description: The bucket and a folder in it, as `s3://BUCKET/FOLDER`. Each cluster uses its own subfolder.
                       type: string
                       maxLength: 512
                       pattern: '^s3:/(/[A-Za-z0-9][A-Za-z0-9._-]*)+/?$'
                     endpoint:
-                      description: The service, such as `https://s3.example.com`. Absent means Amazon S3.
+                      description: The service, such as `https://s3.example.com`. Defaults to Amazon S3.
                       type: string
                       maxLength: 512
                       pattern: '^https?://([A-Za-z0-9.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?$'
                     region:
-                      description: The bucket's region. Absent means us-east-1.
+                      description: The bucket's region. Defaults to us-east-1.
                       type: string
                       maxLength: 63
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                     credentialsSecret:
                       description: >-
-                        A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Absent means the pods' own identity: a
+                        A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Defaults to the pods' own identity: a
                         web identity, EKS Pod Identity or the node's role.
                       type: string
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                     interval:
-                      description: How often new records are uploaded, which is how much a restore may lack. Absent means 10s.
+                      description: How often new records are uploaded, which is how much a restore may lack. Defaults to 10s.
                       type: string
                       maxLength: 24
                       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
@@ -1588,7 +1606,7 @@ spec:
                         - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('1s') && duration(self) <= duration('999s')
                           message: must be 1s to 999s
                     retention:
-                      description: How far back a restore can go. Absent means 7d.
+                      description: How far back a restore can go. Defaults to 7d.
                       type: string
                       maxLength: 24
                       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
@@ -1598,46 +1616,48 @@ spec:
                     localBytes:
                       description: >-
                         Beyond this size, such as 20Gi, the oldest records leave the volumes, and the bucket has their only copy. About half of
-                        storage.size, and at least four times log.maxStoreBytes. Absent means that all records stay.
+                        storage.size, and at least four times log.maxStoreBytes. If omitted, all records stay.
                       x-kubernetes-int-or-string: true
                       maxLength: 24
                       pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                       minimum: 8388608
                       maximum: 1125899906842624
                 restore:
-                  description: Begins a new log with what an archive has. It has no effect on a log that has begun.
+                  description: Restores a backup into a new cluster. It has no effect on a cluster that has already started.
                   type: object
                   required: [url]
                   properties:
                     url:
-                      description: The bucket and a folder in it, as `s3://BUCKET/FOLDER`. Each cluster has a folder of its own below.
+                      description: The bucket and a folder in it, as `s3://BUCKET/FOLDER`. Each cluster uses its own subfolder.
                       type: string
                       maxLength: 512
                       pattern: '^s3:/(/[A-Za-z0-9][A-Za-z0-9._-]*)+/?$'
                     endpoint:
-                      description: The service, such as `https://s3.example.com`. Absent means Amazon S3.
+                      description: The service, such as `https://s3.example.com`. Defaults to Amazon S3.
                       type: string
                       maxLength: 512
                       pattern: '^https?://([A-Za-z0-9.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?$'
                     region:
-                      description: The bucket's region. Absent means us-east-1.
+                      description: The bucket's region. Defaults to us-east-1.
                       type: string
                       maxLength: 63
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                     credentialsSecret:
                       description: >-
-                        A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Absent means the pods' own identity: a
+                        A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the service needs it. Defaults to the pods' own identity: a
                         web identity, EKS Pod Identity or the node's role.
                       type: string
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                     clusterID:
-                      description: The `status.clusterID` of the log that was archived. Absent means the only one in the archive.
+                      description: The `status.clusterID` of the cluster that was archived. Defaults to the only one in the archive.
                       type: string
                       maxLength: 255
                       pattern: '^[A-Za-z0-9._-]+$'
                     time:
-                      description: What was appended later is left out, such as after `2026-11-21T15:04:05Z`. Absent means nothing is.
+                      description: >-
+                        The time to restore to, such as `2026-11-21T15:04:05Z`. Later records are left out. If omitted,
+                        everything is restored.
                       type: string
                       maxLength: 40
                       pattern: '^[0-9-]{10}T[0-9:.]{8,}(Z|[+-][0-9:]{5})$'
@@ -1668,7 +1688,7 @@ spec:
                   description: The pods' label selector, which `kubectl scale` and autoscalers read.
                   type: string
                 endpoint:
-                  description: Where clients in the cluster connect, as host:port.
+                  description: Where clients inside Kubernetes connect, as host:port.
                   type: string
                 image:
                   description: The image that the servers run. During a change, the former one until none runs it.
@@ -1677,12 +1697,12 @@ spec:
                   description: The TLS mode in force; spec.tls.mode is the desired one.
                   type: string
                 clusterID:
-                  description: The ID of the servers' cluster, generated once at the first start.
+                  description: The ID of the cluster, generated once at the first start.
                   type: string
                 firstMember:
                   description: >-
                     The server that starts the cluster, and the identity of its volume, recorded beforehand. If that
-                    volume is lost before anything else is known, no second log is started in its place.
+                    volume is lost before anything else is known, no second cluster is started in its place.
                   type: object
                   properties:
                     name:
@@ -1709,7 +1729,9 @@ spec:
                   description: The name of the leader. Absent while there is none.
                   type: string
                 leaderlessSince:
-                  description: Since when servers have been running without a leader. Present only if the log has ProgLogUsers, which say so after 30 seconds.
+                  description: >-
+                    Since when servers have been running without a leader. Present only if the cluster has ProgLogUsers,
+                    which report it after 30 seconds.
                   type: string
                   format: date-time
                 rollout:
@@ -1717,7 +1739,7 @@ spec:
                   type: object
                   properties:
                     fallback:
-                      description: The SHA-256 digest of the former template and settings, which the log's ConfigMap holds.
+                      description: The SHA-256 digest of the former template and settings, which the cluster's ConfigMap holds.
                       type: string
                     awaited:
                       description: The server that is down with the change.
@@ -1736,7 +1758,7 @@ spec:
                           description: When it was last seen to open its log, to catch up or to wait for the others.
                           type: string
                     failure:
-                      description: Present while the change is taken back.
+                      description: Present while the change is rolled back.
                       type: object
                       properties:
                         message:
@@ -1751,7 +1773,7 @@ spec:
                             again while both stay.
                           type: string
                         haltsOthers:
-                          description: Whether the change was the operator's own, and other logs therefore do not get it.
+                          description: Whether the change was the operator's own, and other clusters therefore do not get it.
                           type: boolean
                 leaderZone:
                   description: >-
@@ -1806,7 +1828,7 @@ spec:
                         description: The name of the pod.
                         type: string
                       ready:
-                        description: Whether the server answers requests.
+                        description: Whether the server responds to requests.
                         type: boolean
                       node:
                         description: The node of the pod. While the pod has none, the last one that used its volume.
@@ -1817,7 +1839,7 @@ spec:
                       role:
                         description: >-
                           voter, which counts towards the quorum, or learner, which copies the log but does not count.
-                          Absent while the server is not a member.
+                          Absent while the server has not joined the cluster.
                         type: string
                         enum: [voter, learner]
                       leader:
@@ -1825,8 +1847,8 @@ spec:
                         type: boolean
                       incarnation:
                         description: >-
-                          The identity of the server's data directory. With another one, it is a new member even if the
-                          name is the same.
+                          The identity of the server's data directory. With another one, it counts as a new server even
+                          if the name is the same.
                         type: string
                       matchIndex:
                         description: The last entry of the leader's log that the server is known to have.
@@ -1845,7 +1867,7 @@ spec:
                         type: integer
                         format: int64
                       volumeUsedBytes:
-                        description: The part of volumeBytes that is in use. It may be off by a twentieth of the volume.
+                        description: The part of volumeBytes that is in use. It may be off by 5% of the volume.
                         type: integer
                         format: int64
                       address:
@@ -1923,21 +1945,21 @@ spec:
                       format: int64
                     lostAfter:
                       description: >-
-                        The end of its topic log. Acknowledged records from this offset on may be lost, and new records
-                        get their offsets.
+                        The end of its topic `log`. Acknowledged records from this offset on may be lost, and new
+                        records get their offsets.
                       type: integer
                       format: int64
                     message:
                       description: The situation in a sentence.
                       type: string
                     abandonedClaims:
-                      description: The other servers' claims, which the recovery would delete.
+                      description: The other servers' PVCs, which the recovery would delete.
                       type: array
                       items:
                         description: A claim's UID.
                         type: string
                 lastRecovery:
-                  description: What was abandoned when the log last continued without a quorum. This is kept.
+                  description: What was abandoned when the cluster last continued without a quorum. This is kept.
                   type: object
                   properties:
                     time:
@@ -1958,11 +1980,11 @@ spec:
                       type: integer
                       format: int64
                     lostAfter:
-                      description: Records of the topic log from this offset on may be lost.
+                      description: Records of the topic `log` from this offset on may be lost.
                       type: integer
                       format: int64
                     abandonedClaims:
-                      description: The other servers' claims that are yet to be deleted.
+                      description: The other servers' PVCs that are yet to be deleted.
                       type: array
                       items:
                         description: A claim's UID.
@@ -1987,7 +2009,7 @@ spec:
                     type: object
                     properties:
                       topic:
-                        description: The topic's name in the log.
+                        description: The topic's name in the cluster.
                         type: string
                       resource:
                         description: The ProgLogTopic that it belonged to, as NAMESPACE/NAME.
@@ -1997,7 +2019,7 @@ spec:
                         type: string
                         format: date-time
                       message:
-                        description: The same for people, with the command that calls the deletion off.
+                        description: A human-readable message, with the command that cancels the deletion.
                         type: string
                 pendingQueueDeletions:
                   description: >-
@@ -2010,7 +2032,7 @@ spec:
                     type: object
                     properties:
                       queue:
-                        description: The queue's name in the log.
+                        description: The queue's name in the cluster.
                         type: string
                       resource:
                         description: The ProgLogQueue that it belonged to, as NAMESPACE/NAME.
@@ -2020,17 +2042,17 @@ spec:
                         type: string
                         format: date-time
                       message:
-                        description: The same for people, with the command that calls the deletion off.
+                        description: A human-readable message, with the command that cancels the deletion.
                         type: string
                 topicOwnersCheckedFor:
                   description: >-
-                    The UID and cluster ID of a log that began with another log's topics, once none of them is marked for deletion by that
-                    other log any more.
+                    The UID and cluster ID of a cluster that started with another cluster's topics. It is set once none of them has that
+                    other cluster's mark for deletion.
                   type: string
                 uncheckedTopicIDs:
                   description: >-
                     The topics that were deleted when topicOwnersCheckedFor was set, for as long as they can be undeleted. One that comes
-                    back is kept, because its mark for deletion may be the other log's.
+                    back is kept, because its mark for deletion may be the other cluster's.
                   type: array
                   items:
                     type: string
@@ -2041,30 +2063,30 @@ spec:
                   type: string
                   format: date-time
                 archive:
-                  description: How far the archive is.
+                  description: The state of the backup.
                   type: object
                   properties:
                     restorableUntil:
-                      description: The log can be restored up to this moment at least. It is renewed about every ten minutes.
+                      description: The cluster can be restored up to this moment at least. It is updated about every ten minutes.
                       type: string
                       format: date-time
                     problem:
                       description: Why uploads fail.
                       type: string
                     remote:
-                      description: Present once records are only in the archive. Sizes are renewed when they have changed by a tenth.
+                      description: Present once records are only in the archive. Sizes are updated when they have changed by 10%.
                       type: object
                       properties:
                         bytes:
-                          description: Of the records in object storage.
+                          description: The size of the records in object storage.
                           type: integer
                           format: int64
                         borrowedBytes:
-                          description: Of those, the records that are still in the folder of the log that this one was restored from.
+                          description: The part of bytes that is still in the folder of the cluster that this one was restored from.
                           type: integer
                           format: int64
                         localBytes:
-                          description: Of the records on the leader's volume.
+                          description: The size of the records on the leader's volume.
                           type: integer
                           format: int64
                         service:
@@ -2074,11 +2096,11 @@ spec:
                           description: Why the leader cannot read some of the records.
                           type: string
                 kafka:
-                  description: What clients of Kafka take for `bootstrap.servers`.
+                  description: The values for `bootstrap.servers` of Kafka clients.
                   type: object
                   properties:
                     bootstrapServers:
-                      description: For clients inside the Kubernetes cluster.
+                      description: For clients inside Kubernetes.
                       type: string
                     externalBootstrapServers:
                       description: For clients outside. One address in front of all servers if there is one, or else that of each broker.
@@ -2101,7 +2123,10 @@ spec:
                             description: Says that passwords or tokens cross it in the clear.
                             type: string
                 clusterVersion:
-                  description: What the cluster can do. Version 2 has topics, version 3 mirrors and archive.localBytes, and version 4 queues.
+                  description: >-
+                    The cluster version, which decides the available features. Version 2 adds topics, 3 mirrors and
+                    archive.localBytes, 4 queues, 5 the schema registry, and 6 compaction that keeps compression and the
+                    removal of finished jobs anywhere in a topic. A new cluster has version 6.
                   type: object
                   properties:
                     present:
@@ -2113,7 +2138,7 @@ spec:
                       type: integer
                       format: int64
                     nextSince:
-                      description: Since when they support it.
+                      description: The time since which all servers have supported it.
                       type: string
                       format: date-time
                     nextDue:
@@ -2122,11 +2147,11 @@ spec:
                       format: date-time
                 conditions:
                   description: >-
-                    Ready (everything in the spec is in place and working), Progressing (steps are in progress or
-                    waiting) and Degraded (a person has to act). Reconciling is present only while a ready log does not match a
-                    changed spec yet, and Stalled instead if a person has to act first. Held (retention and merges are
-                    paused) is present once the log has had a hold.
-                    GrantsOverlap is present while a prefix of spec.grants takes names from another namespace, or is shared.
+                    Ready (everything in the spec is in place and working), Progressing (steps are in progress or waiting) and
+                    Degraded (a person has to act). Reconciling is present only while a ready cluster does not match a changed
+                    spec yet, and Stalled instead if a person has to act first. Held (retention and merges are paused) is
+                    present once the cluster has had a hold. GrantsOverlap is present while a prefix of spec.grants takes names
+                    from another namespace, or is shared.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
@@ -2146,7 +2171,7 @@ spec:
                         description: The reason in one word, for programs.
                         type: string
                       message:
-                        description: A sentence for people.
+                        description: A human-readable message.
                         type: string
                       lastTransitionTime:
                         description: When the status last changed from one value to another.

@@ -25,7 +25,7 @@ spec:
           jsonPath: .spec.log.name
         - name: Topic
           type: string
-          description: The topic's name in the log.
+          description: The topic's name in the cluster.
           jsonPath: .status.topic
         - name: Partitions
           type: integer
@@ -50,7 +50,8 @@ spec:
       schema:
         openAPIV3Schema:
           description: >-
-            A ProgLogTopic is a topic of a ProgLog, made and kept as its spec says. `kubectl explain proglogtopic.spec` describes its settings.
+            A ProgLogTopic is a topic of a ProgLog, which the operator creates and keeps in line with the spec. `kubectl explain
+            proglogtopic.spec` describes its settings.
           type: object
           required: [spec]
           properties:
@@ -68,7 +69,7 @@ spec:
               required: [log]
               properties:
                 log:
-                  description: Which ProgLog has the topic. Another namespace must have granted it (spec.grants of the ProgLog).
+                  description: Which ProgLog has the topic. One in another namespace must grant the topic's name (spec.grants).
                   type: object
                   required: [name]
                   properties:
@@ -78,14 +79,14 @@ spec:
                       minLength: 1
                       maxLength: 52
                     namespace:
-                      description: Its namespace. Absent means that of this resource.
+                      description: Its namespace. Defaults to that of this resource.
                       type: string
                       minLength: 1
                       maxLength: 63
                 topic:
                   description: >-
-                    The topic's name in the log, with up to 249 letters, digits, dots, underscores and dashes. Absent means the name of this resource.
-                    Another name is another topic; what whenDeleted says then happens to the one before.
+                    The topic's name in the cluster, with up to 249 letters, digits, dots, underscores and dashes. Defaults to the name of this
+                    resource. Changing it selects another topic, and whenDeleted applies to the previous one.
                   type: string
                   minLength: 1
                   maxLength: 249
@@ -102,14 +103,14 @@ spec:
                 retentionAge:
                   description: >-
                     How long records are kept at least, such as 7d. It replaces the ProgLog's spec.log.retentionAge, and may be longer or shorter.
-                    Absent means that the log's applies.
+                    If omitted, the ProgLog's applies.
                   type: string
                   maxLength: 24
                   pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
                 retentionBytes:
                   description: >-
                     How many bytes each partition keeps at least, such as 1048576 or 1Gi. Topics with neither retentionAge nor retentionBytes
-                    share the log's limit in bytes.
+                    share the cluster's limit in bytes.
                   x-kubernetes-int-or-string: true
                   maxLength: 24
                   pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
@@ -117,7 +118,8 @@ spec:
                   maximum: 1125899906842624
                 cleanupPolicy:
                   description: >-
-                    With compact, each key keeps its newest record, and retention does not apply. Absent leaves a topic as it is, and means delete for a new one.
+                    With compact, each key keeps its newest record, and retention does not apply. If omitted, an existing topic keeps its policy, and a new one
+                    has delete.
                   type: string
                   enum: [delete, compact, "compact,delete"]
                 config:
@@ -133,7 +135,7 @@ spec:
                 whenDeleted:
                   description: >-
                     What happens to the topic when this resource is deleted. Retain keeps it with its records, and a resource of the same name takes it over.
-                    Delete deletes it ten minutes later; status.pendingDeletions of the ProgLog says when, and how to call that off.
+                    Delete deletes it ten minutes later; status.pendingDeletions of the ProgLog says when, and how to cancel it.
                   type: string
                   enum: [Retain, Delete]
                   default: Retain
@@ -152,7 +154,7 @@ spec:
                   type: integer
                   format: int64
                 topic:
-                  description: The topic's name in the log.
+                  description: The topic's name in the cluster.
                   type: string
                 log:
                   description: The ProgLog in which the topic was last served, as NAMESPACE/NAME.
@@ -180,7 +182,7 @@ spec:
                       type: integer
                       format: int64
                     message:
-                      description: A sentence for people.
+                      description: A human-readable message.
                       type: string
                 id:
                   description: The topic's ID. A topic that is created later under the same name has another one.
@@ -230,7 +232,7 @@ spec:
                         description: The reason in one word, for programs.
                         type: string
                       message:
-                        description: A sentence for people.
+                        description: A human-readable message.
                         type: string
                       lastTransitionTime:
                         description: When the status last changed from one value to another.

@@ -43,7 +43,7 @@ spec:
         openAPIV3Schema:
           description: >-
             A ProgLogUser is a client of a ProgLog. It gets a Secret of its name, of type kubernetes.io/tls, with a certificate, the servers' addresses and
-            configurations for logctl and Kafka's clients. `kubectl explain progloguser.spec` describes its settings.
+            configurations for logctl and Kafka clients. `kubectl explain progloguser.spec` describes its settings.
           type: object
           required: [spec]
           properties:
@@ -71,7 +71,7 @@ spec:
                       minLength: 1
                       maxLength: 52
                     namespace:
-                      description: Its namespace. Absent means that of this resource.
+                      description: Its namespace. Defaults to that of this resource.
                       type: string
                       minLength: 1
                       maxLength: 63
@@ -87,14 +87,16 @@ spec:
                   type: object
                   properties:
                     produceRate:
-                      description: Bytes a second that it may append, such as 1048576 or 10Mi. Absent means no limit of its own.
+                      description: Bytes per second that it may append, such as 1048576 or 10Mi. If omitted, there is no limit of its own.
                       x-kubernetes-int-or-string: true
                       minimum: 1
                       maxLength: 24
                       maximum: 1125899906842624
                       pattern: '^[0-9]{1,16}(\.[0-9]{1,3})? ?([kKMGTP]i?)?B?$'
                     consumeRate:
-                      description: Bytes a second that it may read from each server, such as 1048576 or 10Mi. Absent means no limit of its own.
+                      description: >-
+                        Bytes per second that it may read from each server, such as 1048576 or 10Mi. If omitted, there
+                        is no limit of its own.
                       x-kubernetes-int-or-string: true
                       minimum: 1
                       maxLength: 24
@@ -105,7 +107,7 @@ spec:
                   type: object
                   properties:
                     labels:
-                      description: Labels of the Secret, in addition to the log's commonLabels.
+                      description: Labels of the Secret, in addition to the ProgLog's commonLabels.
                       type: object
                       nullable: true
                       maxProperties: 64
@@ -133,7 +135,8 @@ spec:
                     properties:
                       topics:
                         description: >-
-                          Names of topics, or a prefix followed by *, such as `shop.*`. `log` is the topic that every log has.
+                          Names of topics, or a prefix followed by *, such as `shop.*`. `log` is the topic that every cluster
+                          has.
                         type: array
                         minItems: 1
                         maxItems: 64
@@ -147,7 +150,7 @@ spec:
                       subjects:
                         description: >-
                           Subjects of the schema registry: names, or a prefix followed by *, such as `shop/*`. Each counts as a topic of its name.
-                          The subjects T-key and T-value need no entry: they have the rights of topic T.
+                          The subjects T-key and T-value need no entry: they have the permissions of topic T.
                         type: array
                         minItems: 1
                         maxItems: 64
@@ -161,7 +164,7 @@ spec:
                       groups:
                         description: >-
                           Consumer groups that the client may use: names, or a prefix followed by *. If no rule has this field, a consumer may use
-                          all groups under the granted prefixes of its topics. A right to a group gives none to a topic of that name.
+                          all groups under the granted prefixes of its topics. A permission on a group gives none on a topic of that name.
                         type: array
                         maxItems: 64
                         x-kubernetes-list-type: set
@@ -279,7 +282,7 @@ spec:
                         description: The reason in one word, for programs.
                         type: string
                       message:
-                        description: A sentence for people.
+                        description: A human-readable message.
                         type: string
                       lastTransitionTime:
                         description: When the status last changed from one value to another.
