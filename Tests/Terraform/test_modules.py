@@ -55,6 +55,7 @@ class Example:
     def __init__(self, folder, aws):
         self.folder = folder
         self.aws = aws
+        # These replace the page's values, whose storage class exists only on EKS.
         self.values = {
             "access": {"type": "ClusterIP"},
             "users": [{"name": "alice", "actions": ["produce", "consume", "admin"]}, {"name": "ada@example.com"}],

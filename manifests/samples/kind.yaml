@@ -1,8 +1,8 @@
-# One log on Kind, which gives Services of type LoadBalancer no address by itself: each server has ports on the nodes. On
-# Linux the nodes' own addresses are reached, and nothing else is to be done.
+# A cluster on Kind. Kind has no load balancers, so each server uses node ports. On Linux, your machine can reach the nodes'
+# addresses, and you need nothing else.
 #
-# With Docker Desktop they are not. Make the cluster with the ports below mapped to your machine, and give the machine a name
-# in its hosts file (not localhost, by which servers take a client for one of the cluster's own):
+# With Docker Desktop, it cannot. Create the Kind cluster with the ports below mapped to your machine, and give the machine a
+# name in its hosts file. Do not use localhost, because the servers would treat the client as one inside Kubernetes:
 #
 #   kind: Cluster
 #   apiVersion: kind.x-k8s.io/v1alpha4

@@ -1,4 +1,4 @@
-# logctl in the cluster, as the user alice of proglog.yaml. It needs no program on your machine, and no route to the servers:
+# logctl in a pod, as the user alice of proglog.yaml. It needs no program on your machine, and no route to the servers:
 #
 #   kubectl exec deploy/logctl -- logctl produce hello
 apiVersion: apps/v1

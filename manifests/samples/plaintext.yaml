@@ -1,5 +1,5 @@
-# One log of one server without certificates, for a first look: whoever reaches it may do all, so it has addresses inside of
-# the cluster only. Not for records that matter.
+# A single server without TLS, for a first look. Whoever can reach it may do everything, so it has addresses only inside
+# Kubernetes. Do not use it for records that matter.
 apiVersion: proglog.io/v1alpha1
 kind: ProgLog
 metadata:

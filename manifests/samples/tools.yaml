@@ -1,4 +1,4 @@
-# kcat and curl in the cluster, as the user alice of proglog.yaml. `hack/image tools` builds the image.
+# kcat and curl in a pod, as the user alice of proglog.yaml. `hack/image tools` builds the image.
 #
 #   echo "customer-7:2 chairs" | kubectl exec -i deploy/tools -- kcat -P -t orders -K:
 #   kubectl exec deploy/tools -- curl -X GET https://log:8080 -d '{"offset":0}'

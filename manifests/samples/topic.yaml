@@ -1,4 +1,4 @@
-# A topic in the log of proglog.yaml or kind.yaml. `kubectl get plogtopic` shows whether it is in place.
+# A topic in the cluster of proglog.yaml or kind.yaml. `kubectl get plogtopic` shows whether it is in place.
 apiVersion: proglog.io/v1alpha1
 kind: ProgLogTopic
 metadata:

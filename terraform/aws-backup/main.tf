@@ -79,7 +79,7 @@ resource "aws_iam_role" "servers" {
   })
 }
 
-# These rights cover the requests of Sources/Storage/S3/S3Store.swift. None of them deletes an object's versions.
+# These permissions cover the requests of Sources/Storage/S3/S3Store.swift. None of them deletes an object's versions.
 resource "aws_iam_role_policy" "backup" {
   name = "backup"
   role = aws_iam_role.servers.id

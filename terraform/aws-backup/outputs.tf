@@ -1,3 +1,5 @@
+# AWS advises 15 minutes between first enabling versioning and the first write. Waiting here would need another provider,
+# so docs/kubernetes/terraform.md tells the user to apply this module first.
 output "url" {
   description = "The archive, for spec.archive.url, spec.restore.url and logctl."
   value       = "s3://${aws_s3_bucket_versioning.backup.bucket}"

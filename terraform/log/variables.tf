@@ -1,5 +1,5 @@
 variable "name" {
-  description = "The name of the ProgLog and of its Helm release. Another name is another log."
+  description = "The name of the ProgLog and of its Helm release. Changing it destroys the cluster and creates an empty one."
   type        = string
 
   validation {
@@ -9,12 +9,12 @@ variable "name" {
 }
 
 variable "namespace" {
-  description = "The log's namespace. It is created if it is missing, and never deleted."
+  description = "The ProgLog's namespace. It is created if it is missing, and never deleted."
   type        = string
 }
 
 variable "values" {
-  description = "The values of charts/proglog, which are the fields of the ProgLog's spec."
+  description = "The values of charts/proglog, which are the fields of the ProgLog's spec. Without a default storage class, as on EKS, set storage.storageClassName."
   type        = any
   default     = {}
 
@@ -35,7 +35,7 @@ variable "backup" {
 }
 
 variable "install_operator" {
-  description = "Whether to install the operator. One operator serves all logs of a cluster."
+  description = "Whether to install the operator. One operator serves all ProgLogs of a Kubernetes cluster."
   type        = bool
   default     = true
 }
@@ -53,13 +53,13 @@ variable "operator_values" {
 }
 
 variable "kubectl" {
-  description = "kubectl and its flags for the provider's cluster. With it, an apply waits until the log is ready."
+  description = "kubectl and its flags for the provider's cluster. With it, an apply waits until the ProgLog is ready."
   type        = list(string)
   default     = null
 }
 
 variable "timeout_seconds" {
-  description = "How long to wait for the operator, and then for the log. New servers copy all records in this time."
+  description = "How long to wait for the operator, and then for the ProgLog. New servers copy all records in this time."
   type        = number
   default     = 900
 }
