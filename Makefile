@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help deps dev build package run stop check test test-system test-kind test-terraform test-install test-release release-check test-long test-package test-upgrade test-openapi test-schemas crash cluster-faults kafka-faults disk-faults follower-faults power-faults greedy-test mirror-test tier-test test-monitoring scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
+.PHONY: help deps dev build package run stop check test test-system test-kind test-terraform test-install test-release release-check test-package test-upgrade scale simulate fuzz sanitize bench bench-plot proto manifests format lint image build-docker kube-up kube-down clean
 
 # Inputs to each target of `make fuzz`.
 RUNS ?= 10000000
@@ -78,7 +78,7 @@ build-docker: ## Build the images with Docker
 
 ##@ Before a release
 
-release-check: ## Check a release: one build, packages, Kind, the upgrade, simulations and fuzzers; resumes; needs root; STAGES="kind fuzz"
+release-check: ## Check packages, Kind, the upgrade, simulations and fuzzers; resumes; needs root; STAGES="kind cluster-faults" chooses, STAGES=long takes a day
 	@hack/release-check $(STAGES)
 
 test-release: ## Run the tests of real processes and pods against the programs of 'make build'; PARTS="programs kube"
@@ -99,39 +99,7 @@ test-package: ## Run the README's Swift example from a package that depends on t
 test-upgrade: ## Test the way from an earlier release of the servers, FROM=COMMIT: its data, and a roll under load
 	@hack/test-upgrade $(or $(FROM),$(error FROM=COMMIT names the earlier release))
 
-test-long: ## Run every test at full length, for a day or more; needs root and KAFKA_HOME; STAGES="mirror tier" chooses (hack/test-long --list)
-	@hack/test-long $(STAGES)
-
-##@ Long tests of one feature
-
-test-openapi: deps ## Run schemathesis against the HTTP API and its OpenAPI file; SEED=N (default 1); EXAMPLES=N (default 100)
-	hack/quick build --product proglog
-	.venv/bin/python3 -B Tests/ClusterTests/Python/http_openapi.py .build/quick/release/{logd,logctl} $(or $(SEED),1) $(or $(EXAMPLES),100)
-
-test-schemas: deps ## Test the schema registry and logctl with Confluent's serializers; KARAPACE, CONFLUENT_JARS: docs/internals/kafka-testing.md; SEED=N
-	hack/quick build --product proglog
-	.venv/bin/python3 -B Tests/ClusterTests/Python/schema_comparison.py .build/quick/release/{logd,logctl} $(or $(SEED),1) $(or $(ROUNDS),5)
-
-test-monitoring: deps ## Run Prometheus on a cluster until each alert about groups has fired (17 minutes); Kafka's tool too with KAFKA_HOME
-	PROGLOG_MONITORING=$(CURDIR)/manifests/monitoring hack/quick test --filter ClusterTests.ReplicationTests/MetricsTests
-
-mirror-test: deps ## Move from the Apache Kafka in KAFKA_HOME through ROUNDS of kills (default 20); FILTER=NAME; LOGS=FOLDER
-	@: $(or $(KAFKA_HOME),$(error KAFKA_HOME=FOLDER names an Apache Kafka 4.3))
-	hack/build
-	LOGD=.build/release/logd LOGCTL=.build/release/logctl \
-		.venv/bin/python3 -B Tests/ClusterTests/Python/mirror_from_kafka.py $(if $(FILTER),-k $(FILTER))
-
-tier-test: deps ## Write GB (default 20) through disks of 500 MB into SeaweedFS (WEED, or from hack/deps --all), and read it back; needs root
-	@PATH="$$PATH:$(CURDIR)/.venv/bin"; command -v $(or $(WEED),weed) >/dev/null || { echo "SeaweedFS is missing: run 'hack/deps --all', or set WEED" >&2; exit 1; }
-	hack/build
-	PATH="$$PATH:$(CURDIR)/.venv/bin" .venv/bin/python3 -B Benchmarks/Python/tier_load.py $(or $(GB),20)
-
-greedy-test: deps ## Let one user push every limit for SECONDS (default 60) while another team goes on; ONLY=REGEX; LOGS=FOLDER
-	hack/build
-	LOGD=.build/release/logd LOGCTL=.build/release/logctl \
-		.venv/bin/python3 -B Benchmarks/Python/greedy_user.py $(or $(SECONDS),60)
-
-##@ Faults
+##@ Simulators, fuzzers and sanitizers
 
 simulate: ## Simulate WHAT=log (power lost at every storage operation), cluster, node, queues, retention, merge, gossip or operator; SEEDS=N; FIRST=N; MINUTES=N
 ifeq ($(WHAT),operator)
@@ -150,35 +118,6 @@ fuzz: ## Fuzz the decoders with libFuzzer; RUNS=10000000 each, TARGETS="gzip ...
 
 sanitize: deps ## Run the tests without Kubernetes under ThreadSanitizer and AddressSanitizer; SANITIZERS="thread" chooses
 	@hack/sanitize $(SANITIZERS)
-
-crash: ## Kill a server under load, ROUNDS times (default 200), and look for lost records
-	PROGLOG_CRASH_ROUNDS=$(or $(ROUNDS),200) hack/quick test --filter ClusterTests.CrashTests
-
-cluster-faults: ## Kill, stop, cut off, fill and wipe nodes of clusters under load, ROUNDS times each (default 100); SEED=N
-	hack/build
-	PROGLOG_PROGRAMS=$(CURDIR)/.build/release PROGLOG_CLUSTER_ROUNDS=$(or $(ROUNDS),100) \
-		$(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) hack/quick test --filter ClusterTests.ReplicationTests
-
-kafka-faults: ## Run Kafka's clients through ROUNDS faults (default 300); SEED=N; LOGS=FOLDER
-	@hack/deps --librdkafka
-	PROGLOG_KAFKA_FAULTS=$(or $(ROUNDS),300) $(if $(SEED),PROGLOG_CLUSTER_SEED=$(SEED)) \
-		$(if $(LOGS),PROGLOG_KAFKA_LOGS=$(LOGS)) hack/quick test --filter 'ClusterTests.*UnderFaults'
-
-disk-faults: deps ## Freeze and slow the disks of three nodes, and measure the consumers' pauses; needs root
-	hack/build
-	LOGD=.build/release/logd LOGCTL=.build/release/logctl PYTHONPATH=Tests/ClusterTests/Python \
-		.venv/bin/python3 -B Benchmarks/Python/half_broken_disk.py
-
-follower-faults: deps ## Slow and cut off the followers that consumers were moved to, and measure their delays; needs root
-	hack/build
-	LOGD=.build/release/logd LOGCTL=.build/release/logctl PYTHONPATH=Tests/ClusterTests/Python \
-		.venv/bin/python3 -B Benchmarks/Python/follower_faults.py .build
-
-power-faults: ## Shut the file systems of three nodes down without a flush, ROUNDS times each (default 5); needs root
-	@hack/deps --all
-	hack/build
-	LOGD=.build/release/logd LOGCTL=.build/release/logctl PYTHONPATH=Tests/ClusterTests/Python \
-		.venv/bin/python3 -B Benchmarks/Python/power_cuts.py
 
 ##@ Measurements
 

@@ -1,6 +1,6 @@
 # A tag such as v0.3.0 publishes the images for x86-64 and Arm, the charts as OCI artifacts, and a release with charts, manifests,
-# logctl, packages, the list of images and checksums. Nothing is pushed unless every stage of the long tests (hack/test-long) passes,
-# and `make test` on Arm.
+# logctl, packages, the list of images and checksums. Nothing is pushed unless every long stage of hack/release-check passes, and
+# its stages `install` and `package`, and `make test` on Arm.
 #
 # Secrets: REGISTRY_USER and REGISTRY_TOKEN. Variables: REGISTRY, the registry's host (empty: Docker Hub); NAMESPACE, where the images
 # go (empty: proglog); CHARTS, where the charts go, as oci://HOST/NAMESPACE (empty: to the release alone). The published charts and
@@ -30,7 +30,7 @@ jobs:
           NAMESPACE: ${{ vars.NAMESPACE }}
         run: hack/release "${GITHUB_REF_NAME#v}" "$(mktemp -d)"
       - id: list
-        run: echo "stages=$(hack/test-long --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "stages=$(hack/release-check --list install package long | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   # A runner for each stage, because GitHub ends a job after six hours.
   test:
@@ -63,12 +63,14 @@ jobs:
           mkdir /opt/kafka
           tar -xzf /tmp/kafka.tgz --strip-components 1 -C /opt/kafka
           echo KAFKA_HOME=/opt/kafka >>"$GITHUB_ENV"
-      - run: make test-long STAGES=${{ matrix.stage }}
+      - run: make release-check STAGES=${{ matrix.stage }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
           name: reports-${{ matrix.stage }}
-          path: .build/reports
+          path: |
+            .build/release-check
+            .build/reports
           include-hidden-files: true
           if-no-files-found: ignore
 

@@ -1,13 +1,14 @@
 """Runs the stages of hack/release-check, and keeps their results so that a later run can resume."""
 
 import hashlib
+import itertools
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from runner import report, stages
+from runner import report
 from runner.parts import PROCESSORS
 from runner.run import output
 from runner.stages import Stage
@@ -24,14 +25,19 @@ class StageResult:
     note: str
 
 
+def files_of(stage: Stage) -> set[str]:
+    listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--"]
+    names = {name for pathspecs in set(stage.inputs) for name in output(*listing, *pathspecs).split("\0")}
+    return {name for name in names if Path(name).is_file()}
+
+
 def fingerprint(stage: Stage) -> str:
-    """Returns a hash of the stage's files, whether they are committed or not."""
-    digest = hashlib.sha256()
-    for pathspecs in stage.inputs:
-        listing = output("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *pathspecs)
-        for name in sorted(listing.split("\0")):
-            if Path(name).is_file():
-                digest.update(name.encode() + hashlib.sha256(Path(name).read_bytes()).digest())
+    """Returns a hash of the stage's command and of its files, whether they are committed or not."""
+    # A campaign's command has its seed and its duration, and any of them will do.
+    call = [] if stage.is_campaign else [stage.command, stage.variables, stage.settings]
+    digest = hashlib.sha256(json.dumps(call, sort_keys=True).encode())
+    for name in sorted(files_of(stage)):
+        digest.update(name.encode() + hashlib.sha256(Path(name).read_bytes()).digest())
     return digest.hexdigest()
 
 
@@ -55,36 +61,50 @@ def verdict(stage: Stage) -> str:
     return "ok" if result.has_passed else "FAILED"
 
 
+def unproven(candidates: Sequence[Stage]) -> list[Stage]:
+    return [stage for stage in candidates if verdict(stage) != "ok"]
+
+
+def table(shown: Sequence[Stage]) -> str:
+    width = max(len(stage.name) for stage in shown)
+    verdicts = [verdict(stage) for stage in shown]
+    rows = []
+    for stage, word in zip(shown, verdicts, strict=True):
+        result = stored_result(stage)
+        details = f"{report.duration(result.seconds):>6}  {result.note}" if result else ""
+        rows.append(f"{word:8} {stage.name:{width}} {details}".rstrip())
+    return report.section(f"{verdicts.count('ok')} of {len(verdicts)} stages have passed", rows)
+
+
+def batches(planned: Sequence[Stage]) -> Iterator[list[Stage]]:
+    for is_campaign, group in itertools.groupby(planned, lambda stage: stage.is_campaign):
+        while batch := list(itertools.islice(group, PROCESSORS if is_campaign else 1)):
+            yield batch
+
+
 class ReleaseCheck:
-    def __init__(self, known: Sequence[Stage]) -> None:
-        self._known = known
+    def __init__(self) -> None:
         self._passed: set[str] = set()
         self._fingerprints: dict[str, str] = {}
 
-    def unproven(self, candidates: Sequence[Stage]) -> list[Stage]:
-        return [stage for stage in candidates if verdict(stage) != "ok"]
-
-    def run(self, chosen: Sequence[Stage]) -> None:
-        planned = stages.with_needs(chosen, self._known)
-        print(f"==> running {len(planned)} of {len(self._known)} stages; the full output is in {FOLDER}", flush=True)
+    def run(self, planned: Sequence[Stage]) -> None:
+        print(f"==> running {len(planned)} stages; the full output is in {FOLDER}", flush=True)
         for stage in planned:
             result_file(stage).unlink(missing_ok=True)
             # This is taken before the builds, so an edit during the run outdates the results.
             self._fingerprints[stage.name] = fingerprint(stage)
-        campaigns = [stage for stage in planned if stage.is_campaign]
-        batches = [[stage] for stage in planned if not stage.is_campaign]
-        batches += [campaigns[start : start + PROCESSORS] for start in range(0, len(campaigns), PROCESSORS)]
         try:
-            for batch in batches:
+            for batch in batches(planned):
                 self._run_together([stage for stage in batch if self._passed.issuperset(stage.needs)])
         except KeyboardInterrupt:
-            print("interrupted: 'make release-check' resumes")
+            print("interrupted: 'make release-check' resumes the default stages, and STAGES=long the long ones")
 
     def _run_together(self, batch: Sequence[Stage]) -> None:
         steps: list[Step] = []
         try:
             for stage in batch:
-                steps.append(Step(stage.name, FOLDER, stage.command, {**stage.variables, "NO_COLOR": "1"}))
+                variables = {**stage.settings, **stage.variables, "NO_COLOR": "1"}
+                steps.append(Step(stage.name, FOLDER, stage.command, variables))
             wait(steps)
         finally:
             for stage, step in zip(batch, steps, strict=False):
@@ -99,15 +119,6 @@ class ReleaseCheck:
             note = evidence[-1]
         else:
             note = f"see {step.log}" if step.report.failures else f"{step.log} does not say what it ran"
+        note = " ".join([*(f"{name}={value}" for name, value in stage.settings.items()), note]).strip()
         result = StageResult(self._fingerprints[stage.name], has_passed, step.report.seconds, note)
         result_file(stage).write_text(json.dumps(asdict(result)))
-
-    def table(self) -> str:
-        width = max(len(stage.name) for stage in self._known)
-        verdicts = [verdict(stage) for stage in self._known]
-        rows = []
-        for stage, word in zip(self._known, verdicts, strict=True):
-            result = stored_result(stage)
-            details = f"{report.duration(result.seconds):>6}  {result.note}" if result else ""
-            rows.append(f"{word:8} {stage.name:{width}} {details}".rstrip())
-        return report.section(f"{verdicts.count('ok')} of {len(verdicts)} stages have passed", rows)

@@ -36,7 +36,7 @@ LARGE = 2**53 + 1
 ORDER = {"type": "record", "name": "shop.Order", "doc": MARKUP, "fields": [{"name": "id", "type": "long"}, {"name": "note", "type": "string"}]}
 expect.set_options(timeout=TIMEOUT * 1000)
 # These mostly wait for the page's next question, or for the first backup.
-long = unittest.skipUnless(os.environ.get("PROGLOG_LONG_TESTS") == "1", "make test-long")
+long = unittest.skipUnless(os.environ.get("PROGLOG_LONG_TESTS") == "1", "set PROGLOG_LONG_TESTS=1")
 
 
 def command(user, *arguments):

@@ -32,7 +32,7 @@ def main(logd, logctl, seed, examples):
                  f"http://{server.addresses['http_addr']}/openapi.yaml", "--checks", "all", "--seed", seed, "--max-examples", examples],
                 cwd=server.folder.name, env=os.environ | {"SCHEMATHESIS_HOOKS": str(HERE / "schemathesis_hooks.py"), "PYTHONDONTWRITEBYTECODE": "1"}).returncode
             if status != 0 or server.process.poll() is not None:
-                sys.exit(f"failed with --http-values {values}; repeat it with: make test-openapi SEED={seed} EXAMPLES={examples}")
+                sys.exit(f"failed with --http-values {values}; repeat it with: make release-check STAGES=openapi SEED={seed} EXAMPLES={examples}")
 
 
 main(*sys.argv[1:])

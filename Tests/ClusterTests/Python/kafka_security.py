@@ -87,7 +87,7 @@ class Security(unittest.TestCase):
                        ssl_key_location=f"{FOLDER}/ann-key.pem")
         self.assertEqual(found, ["confluent", "kcat", "kafka-python", "aiokafka"] * 3)
 
-    @unittest.skipUnless(os.environ.get("PROGLOG_LONG_TESTS"), "part of make test-long")
+    @unittest.skipUnless(os.environ.get("PROGLOG_LONG_TESTS"), "set PROGLOG_LONG_TESTS=1")
     def test_java_and_old_kafka_python_log_in(self):
         trust = ["ssl.truststore.type=PEM", f"ssl.truststore.location={AUTHORITY}"]
         both = pathlib.Path(FOLDER, "both.pem")

@@ -354,7 +354,7 @@ class Tokens(unittest.TestCase):
             while peer.recv(1000):
                 pass
 
-    @unittest.skipUnless(IS_LONG, "part of make test-long")
+    @unittest.skipUnless(IS_LONG, "set PROGLOG_LONG_TESTS=1")
     def test_while_the_issuer_fails_known_keys_stay_and_others_are_told_to_try_again(self):
         Issuer.padding = "x" * (256 << 10)
         self.addCleanup(setattr, Issuer, "padding", "")

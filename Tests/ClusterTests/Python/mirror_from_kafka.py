@@ -1,4 +1,4 @@
-"""`logctl mirror` with Apache Kafka as its source, by the steps of docs/using/mirror.md. `make mirror-test` runs it.
+"""`logctl mirror` with Apache Kafka as its source, by the steps of docs/using/mirror.md. `make release-check STAGES=mirror` runs it.
 
 ROUNDS says how often the copier, a broker and our leader are killed. With LOGS, the programs' output is kept in that folder."""
 

@@ -29,7 +29,7 @@ CONNECT_SECONDS = 10
 # A consumer asks its server every 4 s and waits for 3 s. The rest is for a busy machine.
 LEAVES_WITHIN = 12
 QUICK_START = pathlib.Path(__file__).parents[3] / "docs/quickstart.md"
-long = unittest.skipUnless(IS_LONG, "make test-long")
+long = unittest.skipUnless(IS_LONG, "set PROGLOG_LONG_TESTS=1")
 
 
 def rpc(node):

@@ -102,7 +102,7 @@ class PutBack(Case):
         self.assert_diverged(reader, voter)
         self.assert_kept(reader)
 
-    @unittest.skipUnless(IS_LONG, "make test-long")
+    @unittest.skipUnless(IS_LONG, "set PROGLOG_LONG_TESTS=1")
     def test_a_reader_that_a_follower_feeds_refuses_three_voters_that_were_put_back(self):
         voters = self.form()
         reader = self.add("r", "--reader")

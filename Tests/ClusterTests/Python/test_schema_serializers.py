@@ -1,4 +1,4 @@
-"""Runs one round of `make test-schemas`."""
+"""Runs one round of `make release-check STAGES=schemas`."""
 
 import os
 import pathlib
