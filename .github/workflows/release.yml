@@ -50,6 +50,8 @@ jobs:
     env:
       # The data size for the stage `tier`: a runner has only 14 GB of disk.
       GB: 4
+      # hack/kind/sandbox would keep Docker's data in /var/tmp, and containerd's overlays cannot lie on the container's own.
+      TMPDIR: /tmp
     steps:
       - uses: actions/checkout@v4
         with:
