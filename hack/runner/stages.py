@@ -26,6 +26,7 @@ SIMULATIONS = {
     "gossip": (["gossip"], 2_000),
 }
 OPERATOR_SEEDS = 100_000
+SEEDS_RUN = r"seeds \d+ to \d+"
 # The slowest targets would take days for their ten million inputs.
 SECONDS_PER_FUZZ_TARGET = 15 * 60
 # Two rounds scale the log up and down.
@@ -114,12 +115,10 @@ def deployments() -> list[Stage]:
 
 
 def campaigns(minutes: int) -> list[Stage]:
-    seeds = r"seeds \d+ to \d+"
-
     def simulation(name: str, arguments: list[str]) -> Stage:
         command = [f"{PROGRAMS}/Simulate", *arguments, "--minutes", str(minutes)]
         used = RELEASE_BUILD + inputs.SIMULATORS
-        return Stage(f"simulate-{name}", command, used, ["build-simulators"], evidence=seeds, is_campaign=True)
+        return Stage(f"simulate-{name}", command, used, ["build-simulators"], evidence=SEEDS_RUN, is_campaign=True)
 
     def test(name: str, pattern: str, used: Inputs, evidence: str, **variables: str) -> Stage:
         command = ["hack/quick", "run-tests", "--filter", pattern]
@@ -135,7 +134,7 @@ def campaigns(minutes: int) -> list[Stage]:
     mutations = {"MUTATION_SECONDS": seconds, "MUTATION_SEED": seed}
     return [
         *(simulation(name, arguments) for name, (arguments, _) in SIMULATIONS.items()),
-        test("simulate-operator", r"^OperatorTests\.TraceTests/traces\(", inputs.TRACES, seeds, **traces),
+        test("simulate-operator", r"^OperatorTests\.TraceTests/traces\(", inputs.TRACES, SEEDS_RUN, **traces),
         *map(fuzzer, fuzzers()),
     ]
 
@@ -223,7 +222,8 @@ def long_forms() -> Iterator[Stage]:
         yield Stage(f"long-upgrade-{commit}", ["hack/test-upgrade", commit], used, requirements=required)
     for name, (arguments, seeds) in SIMULATIONS.items():
         command = [f"{PROGRAMS}/Simulate", *arguments, "--seeds", str(seeds)]
-        yield Stage(f"long-simulate-{name}", command, RELEASE_BUILD + inputs.SIMULATORS, ["build-simulators"])
+        used = RELEASE_BUILD + inputs.SIMULATORS
+        yield Stage(f"long-simulate-{name}", command, used, ["build-simulators"], evidence=SEEDS_RUN)
     command = ["make", "simulate", "WHAT=operator", f"SEEDS={OPERATOR_SEEDS}"]
     yield Stage("long-simulate-operator", command, inputs.SOURCES + inputs.TRACES + files("Makefile"))
     command = ["hack/fuzz", "--seconds", str(SECONDS_PER_FUZZ_TARGET), "--jobs", str(PROCESSORS)]
