@@ -65,7 +65,7 @@ struct ConsoleTests {
   }
 
   @Test(
-    .enabled(if: Python.isInstalled && TestLength.isFull, "make test-long"), .serialized,
+    .enabled(if: Python.isInstalled && TestLength.isFull, "set PROGLOG_LONG_TESTS=1"), .serialized,
     arguments: ["haproxy", "nginx"])
   func `It works where only a balancer can be reached`(balancer: String) async throws {
     try await runInBrowser("console_behind.py", [balancer], nodes: 3, records: 5000)

@@ -5,7 +5,7 @@ import Testing
 /// Tests that acknowledged records survive a crash or a full disk.
 @Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
 struct CrashTests {
-  /// `make crash ROUNDS=200` runs more.
+  /// `make release-check STAGES=crash ROUNDS=200` runs more.
   private static let rounds = ProcessInfo.processInfo.environment["PROGLOG_CRASH_ROUNDS"].flatMap(Int.init) ?? 3
   /// Then another log is begun: each check reads all of it, and it grows with every round.
   private static let roundsOfOneLog = 10

@@ -5,7 +5,7 @@ import Testing
 /// Fills the small tmpfs volumes of hack/kube's class `growing`.
 @Suite(
   .enabled(if: Cluster.isAvailable, "\(Cluster.reason)"),
-  .enabled(if: TestLength.isFull, "waits for minutes: make test-long"))
+  .enabled(if: TestLength.isFull, "waits for minutes: set PROGLOG_LONG_TESTS=1"))
 struct VolumeTests {
   /// All sizes are in MiB.
   private static let firstSize = 64

@@ -2,7 +2,7 @@ import Foundation
 
 /// How much a test that repeats itself does.
 package enum TestLength {
-  /// `make test-long` says so: before a release there is time for all that seldom finds anything.
+  /// The long stages of `make release-check` set this: they have time for all that seldom finds anything.
   package static let isFull = ProcessInfo.processInfo.environment["PROGLOG_LONG_TESTS"] == "1"
 
   /// One of how many moments, seeds or the like is enough in each change's tests.

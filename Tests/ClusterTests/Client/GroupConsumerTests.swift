@@ -149,7 +149,7 @@ extension ReplicationTests {
       }
     }
 
-    @Test(.enabled(if: TestLength.isFull, "part of make test-long"))
+    @Test(.enabled(if: TestLength.isFull, "set PROGLOG_LONG_TESTS=1"))
     func `A program that hangs loses its partitions to another member, and cannot commit`() async throws {
       try await withOrders { _, client in
         try await produce("a", "b", with: client)
@@ -185,7 +185,7 @@ extension ReplicationTests {
       }
     }
 
-    @Test(.enabled(if: TestLength.isFull, "part of make test-long"))
+    @Test(.enabled(if: TestLength.isFull, "set PROGLOG_LONG_TESTS=1"))
     func `Offsets in a deleted topic are not committed to its successor`() async throws {
       try await withOrders { cluster, client in
         try await produce("old", with: client)
@@ -203,7 +203,7 @@ extension ReplicationTests {
     }
 
     @Test(
-      .enabled(if: TestLength.isFull, "part of make test-long"), .enabled(if: Python.isInstalled, "run 'make deps'"))
+      .enabled(if: TestLength.isFull, "set PROGLOG_LONG_TESTS=1"), .enabled(if: Python.isInstalled, "run 'make deps'"))
     func `Records that were deleted unread are an error, unless the program skips them`() async throws {
       try await withOrders { cluster, client in
         try await produce("a", "b", "c", with: client)

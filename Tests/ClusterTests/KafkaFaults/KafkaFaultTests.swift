@@ -6,7 +6,7 @@ extension ReplicationTests.KafkaTests {
   @Suite(.enabled(if: NetworkNamespaces.isAvailable, "\(NetworkNamespaces.requirement)"))
   struct UnderFaults {
     private static let environment = ProcessInfo.processInfo.environment
-    /// `make kafka-faults` sets it, and gets all libraries.
+    /// `make release-check STAGES=kafka-faults` sets it, and gets all libraries.
     private static let rounds = environment["PROGLOG_KAFKA_FAULTS"].flatMap { Int($0) }
     private static let seed =
       environment["PROGLOG_CLUSTER_SEED"].flatMap { UInt64($0) }

@@ -45,7 +45,7 @@ extension ReplicationTests {
       if let summary = client.output.split(whereSeparator: \.isNewline).last { print(summary) }
     }
 
-    @Test(.enabled(if: TestLength.isFull, "part of make test-long"))
+    @Test(.enabled(if: TestLength.isFull, "set PROGLOG_LONG_TESTS=1"))
     func `Clients in other languages and whole programs get what Kafka promises`() async throws {
       try await withOrders { _, addresses in try await expectSuccess(of: start("programs", addresses)) }
     }

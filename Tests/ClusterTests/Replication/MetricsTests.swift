@@ -19,7 +19,7 @@ extension ReplicationTests {
       print(result.output, terminator: "")
     }
 
-    @Test(.enabled(if: variables["PROGLOG_MONITORING"] != nil, "run 'make test-monitoring'"))
+    @Test(.enabled(if: variables["PROGLOG_MONITORING"] != nil, "run 'make release-check STAGES=monitoring'"))
     func `Prometheus answers the dashboards, and fires each alert about groups once`() async throws {
       try await LogdCluster.with(3, arguments: ["--max-metric-series", "400"]) { cluster in
         try await check(manifests: try #require(Self.variables["PROGLOG_MONITORING"]), on: cluster)

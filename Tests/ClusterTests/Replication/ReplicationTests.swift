@@ -4,7 +4,7 @@ import Testing
 
 /// Clusters of real processes, one at a time: each has several servers and their clients.
 @Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"), .serialized) struct ReplicationTests {
-  /// `make cluster-faults ROUNDS=100` runs more of each, and asks for more.
+  /// `make release-check STAGES=cluster-faults ROUNDS=100` runs more of each, and asks for more.
   static let rounds = ProcessInfo.processInfo.environment["PROGLOG_CLUSTER_ROUNDS"].flatMap(Int.init)
   /// Another one in each big run; a failure prints it.
   static let seed =
