@@ -25,7 +25,7 @@ SECURE_NODE_PORT = 30072
 INSIDE = dict(name="inside", port=9097, tls=False)
 # An application writes a record, and then waits this long for others.
 TURN_SECONDS = 0.01
-QUICK_START = pathlib.Path(__file__).parents[2] / "docs/quickstart.md"
+TUTORIAL = pathlib.Path(__file__).parents[2] / "docs/tutorial.md"
 
 
 def outside_listener(name, port, node_port, **security):
@@ -210,10 +210,10 @@ def test_clients_move_from_an_open_listener_to_one_with_tls_and_passwords(addres
     print(f"{len(stored)} acknowledged records are stored once each, and none of {2 * len(everybody)} clients failed")
 
 
-def test_the_quick_start_reaches_the_log_through_one_port_forward(addresses):
-    section = QUICK_START.read_text().split("### From your machine")[1].split("\n## ")[0]
+def test_the_tutorial_reaches_the_log_through_one_port_forward(addresses):
+    section = TUTORIAL.read_text().split("## Connect a Kafka client")[1]
     blocks = re.findall(r"^```sh\n(.*?)^```$", section, re.M | re.S)
-    adding, forwarding, using, removing = (re.sub(r"(?<=plog[ /])log\b|\blog(?=-\d)", NAME, each) for each in blocks)
+    adding, forwarding, *using, removing = (re.sub(r"(?<=plog[ /])log\b|\blog(?=-\d)", NAME, each) for each in blocks)
     run("bash", "-euc", adding)
     settles("local")
     leader = get("plog", NAME)["status"]["leader"]
@@ -223,7 +223,7 @@ def test_the_quick_start_reaches_the_log_through_one_port_forward(addresses):
     with subprocess.Popen(["bash", "-euc", command], stdout=subprocess.PIPE, text=True) as forward:
         try:
             assert forward.stdout.readline().startswith("Forwarding from 127.0.0.1:9095")
-            lines = run("bash", "-eu", "-o", "pipefail", "-c", using).stdout.splitlines()
+            lines = run("bash", "-eu", "-o", "pipefail", "-c", "".join(using)).stdout.splitlines()
             assert forward.poll() is None
         finally:
             forward.terminate()

@@ -93,7 +93,7 @@ KIND_TEST = (
     + files("Tests/Kind", ":!Tests/Kind/test_upgrade.py")
     + files(
         "README.md",
-        "docs/quickstart.md",
+        "docs/tutorial.md",
         "docs/kubernetes/install.md",
         "docs/operating/production.md",
         "docs/kubernetes/teams.md",

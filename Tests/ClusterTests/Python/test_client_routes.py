@@ -219,7 +219,7 @@ class OneAddress(Case):
         for inner, outer in (8400, 8400), (8080, 8080), (9092, 9094):
             self.network.forward(f"127.0.0.1:{inner}", f"{self.front}:{outer}")
         self.network.forward(f"{self.front}:9094")
-        page = QUICK_START.read_text().partition("## Kafka")[2].partition("## Three nodes")[0]
+        page = QUICK_START.read_text().partition("## Kafka")[2].partition("## Three servers")[0]
         steps = re.findall(r"^\$ (.*?)\n(.*?)(?=^\$|^```)", page, re.MULTILINE | re.DOTALL)
         self.assertGreater(len(steps), 5)
         environment = {**os.environ, "PATH": f"{os.path.dirname(LOGCTL)}:{os.environ['PATH']}"}
