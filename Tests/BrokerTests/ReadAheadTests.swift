@@ -41,6 +41,15 @@ import Testing
     #expect(reads.read(for: Self.reader(1), at: Offset(10), now: Self.time(0)) == nil)
   }
 
+  @Test(arguments: [(9, false), (15, true), (19, true), (20, false)])
+  func `The rest of a read serves a reader that has taken only a part`(next: UInt64, isKept: Bool) {
+    var reads = Reads()
+    _ = reads.begin(for: Self.reader(1), at: Offset(10), bytes: 100, now: Self.time(0)) { "first" }
+    reads.extend(for: Self.reader(1), at: Offset(10), to: Offset(20))
+    _ = reads.begin(for: Self.reader(1), at: Offset(next), bytes: 100, now: Self.time(1)) { "second" }
+    #expect(reads.read(for: Self.reader(1), at: Offset(next), now: Self.time(2)) == (isKept ? "first" : "second"))
+  }
+
   @Test(arguments: [(1, 16), (1 << 20, 16), (4 << 20, 4)])
   func `A connection and the node have limits, and reads that expire free their share`(bytes: Int, count: Int) {
     var reads = Reads()

@@ -41,7 +41,12 @@ package final class BacklogReader {
     }
     node.hits.increment()
     // A failure may have passed since.
-    return ahead.recover { _ in [] }.flatMap { $0.isEmpty ? again() : ahead }
+    return ahead.recover { _ in [] }.assumeIsolated().flatMap { [self] batches in
+      let rest = Array(batches.drop { $0.nextOffset <= offset })
+      guard let end = rest.last?.nextOffset else { return again() }
+      node.reads.extend(for: reader(of: partition), at: offset, to: end)
+      return ahead.eventLoop.makeSucceededFuture(rest)
+    }.nonisolated()
   }
 
   /// Begins the reads of the next requests, which put the partitions first that this answer has nothing of. Call it for each answer.

@@ -14,7 +14,8 @@ struct ReadAhead<Read> {
 
   private struct Slot {
     var reader: Reader
-    var offset: Offset
+    /// The offsets that the read is known to have. Until it has ended, that is only the first.
+    var offsets: Range<Offset>
     var bytes: Int
     var began: NIODeadline
     var read: Read
@@ -38,12 +39,19 @@ struct ReadAhead<Read> {
 
   /// It stays until the reader has moved on, for an answer may be too full to take it.
   func read(for reader: Reader, at offset: Offset, now: NIODeadline) -> Read? {
-    slots.first { $0.reader == reader && $0.offset == offset && now - $0.began < Self.lifetime }?.read
+    slots.first { $0.reader == reader && $0.offsets.contains(offset) && now - $0.began < Self.lifetime }?.read
+  }
+
+  /// Notes that the read which has `offset` reaches up to `end`. An answer that takes only a part then leaves the rest for the next.
+  mutating func extend(for reader: Reader, at offset: Offset, to end: Offset) {
+    guard let index = slots.firstIndex(where: { $0.reader == reader && $0.offsets.contains(offset) }), offset < end
+    else { return }
+    slots[index].offsets = offset..<end
   }
 
   /// The reader will ask for `offset` next.
   mutating func move(_ reader: Reader, to offset: Offset) {
-    slots.removeAll { $0.reader == reader && $0.offset != offset }
+    slots.removeAll { $0.reader == reader && !$0.offsets.contains(offset) }
   }
 
   /// Calls `start` unless the read is there already, or the limits allow no more. `start` returns nil if no read is needed.
@@ -60,7 +68,9 @@ struct ReadAhead<Read> {
     guard own <= Self.maximumBytesOfConnection, slots.reduce(bytes, { $0 + $1.bytes }) <= capacityBytes else {
       return false
     }
-    if let read = start() { slots.append(Slot(reader: reader, offset: offset, bytes: bytes, began: now, read: read)) }
+    if let read = start() {
+      slots.append(Slot(reader: reader, offsets: offset..<offset.advanced(by: 1), bytes: bytes, began: now, read: read))
+    }
     return true
   }
 

@@ -68,7 +68,10 @@ extension Log {
     do throws(LogError) {
       while let run = try cursor.next() {
         if next == offset { prefetch(run, before: cursor, maximumBytes: maximumBytes) }
-        let wantsMore = try forEachBatch(of: run, from: offset) { batch in
+        let wantsMore = try forEachBatch(of: run, from: offset) { block in
+          // The next read would have to take a block again that only partly fits.
+          bytes < Self.leastBytesForWholeBlocks || bytes + Int(block.bytes) <= maximumBytes
+        } _: { batch in
           bytes += batch.buffer.readableBytes
           if found.isEmpty || bytes <= maximumBytes { found.append(batch.contents) }
           return bytes < maximumBytes
@@ -83,12 +86,15 @@ extension Log {
     return found.isEmpty && next == offset ? nil : (found, next)
   }
 
+  /// A read that has this much ends before a block that does not fit.
+  private static let leastBytesForWholeBlocks = 256 << 10
+
   private func forEachBatch(
-    of run: LocatedRun, from offset: Offset, _ body: (MergedBatch) -> Bool
+    of run: LocatedRun, from offset: Offset, while isWanted: (Block) -> Bool, _ body: (MergedBatch) -> Bool
   ) throws(LogError) -> Bool {
     do throws(LogError) {
       return try merged.reading(run) { (reader) throws(LogError) in
-        try reader.forEachBatch(of: run.stored, from: offset, body)
+        try reader.forEachBatch(of: run.stored, from: offset, while: isWanted, body)
       }
     } catch { throw error.isTemporary ? error : .elsewhere(why: "its copy of \(run.file.name) cannot be read") }
   }

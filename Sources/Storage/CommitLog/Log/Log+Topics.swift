@@ -6,7 +6,7 @@ import ReplicatedState
 /// Reading one partition of the many that share the log.
 extension Log {
   /// Batches of a partition from the one that holds `offset` on: as many as fit in `maximumBytes`, but one at least. Fewer than there are
-  /// at the end of a segment. None when nothing flushed holds the offset. Where compaction has removed it, they begin later.
+  /// at the end of a segment or a block. None when nothing flushed holds the offset. Where compaction has removed it, they begin later.
   package func read(
     _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) throws(LogError) -> [TopicBatch] {

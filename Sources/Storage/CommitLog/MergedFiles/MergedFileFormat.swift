@@ -144,10 +144,15 @@ struct MergedFileReader {
 
   /// Calls `body` with the batches that end behind `offset`, until it returns false.
   ///
+  /// - Parameter isWanted: is asked before each block is read, and ends the reading by returning false.
   /// - Returns: whether the end of the run was reached.
   @discardableResult
-  func forEachBatch(of stored: StoredRun, from offset: Offset, _ body: (MergedBatch) -> Bool) throws(LogError) -> Bool {
+  func forEachBatch(
+    of stored: StoredRun, from offset: Offset, while isWanted: (Block) -> Bool = { _ in true },
+    _ body: (MergedBatch) -> Bool
+  ) throws(LogError) -> Bool {
     for block in try blocks(of: stored) where block.nextOffset > offset {
+      guard isWanted(block) else { return false }
       let range = FileRange(file: file, position: block.position, count: Int(block.bytes))
       // A reader at the start of a run usually comes from the run before.
       range.load(readingAheadTo: stored.end, isSequential: block.position == stored.position)
