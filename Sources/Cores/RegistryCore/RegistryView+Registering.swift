@@ -57,9 +57,7 @@ extension RegistryView {
       )
     }
     let live = table[name].versions.filter { !$0.isHidden || PlantedSchemaFault.hiddenVersionMatches.isPlanted }
-    if let found = try match(of: given, among: live, request), id ?? Int64(found.id.rawValue) == found.id.rawValue,
-      number ?? Int64(found.number) == found.number
-    {
+    if let found = try match(of: given, among: live, request), found.matches(id: id, version: number) {
       return .answer(RegistryAnswer(try describe(found.id, as: SubjectVersion(name, found.number), request)))
     }
     try permit(.register, name)
@@ -273,5 +271,12 @@ extension SchemaDefinition {
     }
     let guid = SchemaGUID(rawValue: digest.finalize().reduce(0) { $0 << 8 | UInt128($1) })
     self.init(guid: guid, format: format, text: ExactText(text), references: references)
+  }
+}
+
+extension SchemaSubject.Version {
+  /// A request may leave out the ID, the version, or both.
+  fileprivate func matches(id wantedID: Int64?, version: Int64?) -> Bool {
+    (wantedID == nil || wantedID == Int64(id.rawValue)) && (version == nil || version == Int64(number))
   }
 }

@@ -23,13 +23,12 @@ struct MirrorPlan {
         }
         writes.append(desired)
       }
-      if writes.isEmpty || !seen.resource.isPaused && !log.observation.resource.isPaused,
-        seen.resource.spec["suspend"] == true
-      {
+      let isBlockedByPause = !writes.isEmpty && (seen.resource.isPaused || log.observation.resource.isPaused)
+      if !isBlockedByPause, seen.resource.spec["suspend"] == true {
         health = MirrorHealth(.suspended, "the copier is stopped while spec.suspend is true")
       } else if writes.isEmpty {
         health = MirrorHealth(seen, time: log.observation.time)
-      } else if seen.resource.isPaused || log.observation.resource.isPaused {
+      } else if isBlockedByPause {
         throw MirrorHealth(
           .paused, "the copier is not as the spec asks: remove \(Names.pausedAnnotation) from the mirror and its log")
       }

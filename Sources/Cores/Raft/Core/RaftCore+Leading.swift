@@ -60,7 +60,7 @@ extension RaftCore {
     becomeFollower(term: term, leader: nil)
   }
 
-  /// A leader without space for records asks another to take over, now one, now the other: who has no space either passes it over.
+  /// A full leader offers leadership to a random caught-up voter. A full voter declines.
   mutating func offerLeadership() {
     guard let leadership, transfer == nil, hasCommittedInTerm, let configuration = configurations.newest?.configuration
     else { return }

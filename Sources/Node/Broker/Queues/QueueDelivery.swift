@@ -18,7 +18,7 @@ package struct AcquireRequest: Sendable {
   package var wait: TimeAmount
   /// Whether the worker gets single records, and not the stored batches.
   var asRecords = false
-  /// No record that was never delivered comes from these offsets on.
+  /// First deliveries stop before these offsets.
   var ends: [PartitionNumber: Offset] = [:]
 
   package init(_ demand: SharePartition.Demand, partitions: [PartitionNumber], maximumBytes: Int, wait: TimeAmount) {

@@ -43,6 +43,15 @@ final class FetchCall {
     }
   }
 
+  private enum State {
+    case reading
+    /// This lasts until the first waiter runs. One entry may wake several, and only one of them may go on.
+    case awaitingRecords
+    case awaitingMemory
+    /// The memory for the next read was waited for, and is reserved.
+    case grantedMemory
+  }
+
   /// Its partitions are those of `sources` and `plan`, in the same order.
   private var request: FetchRequest
   private let turn: FetchSession.Turn?
@@ -52,8 +61,7 @@ final class FetchCall {
   private var plan: FetchPlan<StoredRecords>
   private let handlers: KafkaHandlers
   private let call: KafkaCall
-  /// Until the first of the waiters runs. One entry may wake several, and only one of them may go on.
-  private var isWaiting = false
+  private var state = State.reading
   /// For records, for the leader or for the disk: entries may have been committed since the caller's rights were checked.
   private var hasWaited = false
   /// The converted records that are sent instead of the stored batches of some partitions.
@@ -64,9 +72,6 @@ final class FetchCall {
   private var staysAtLaggingNode = false
   /// Counts the batches until the answer is the connection's to count. It is made for the first read.
   private var hold: MemoryHold?
-  private var isWaitingForMemory = false
-  /// The memory for the next read was waited for, and is reserved.
-  private var hasMemory = false
   private var isAdvancing = false
   private var advancesAgain = false
   /// The reads since other work could last run.
@@ -253,7 +258,7 @@ final class FetchCall {
       switch step {
       case .answer: return isWide ? later { self.answer() } : answer()
       case .wait(let open):
-        hasMemory = false
+        state = .reading
         hold?.note(plan.bytes, for: call.caller.user, madeProgress: false)
         guard !call.isEnded else { return }
         let indexes = open.filter { !sources[$0].isWatched }
@@ -328,7 +333,8 @@ final class FetchCall {
   private func reserve(_ bytes: Int) -> Bool {
     let hold = hold ?? makeHold()
     self.hold = hold
-    guard exchange(&hasMemory, with: false) else { return hold.reserve(plan.bytes + bytes, for: call.caller.user) }
+    guard state == .grantedMemory else { return hold.reserve(plan.bytes + bytes, for: call.caller.user) }
+    state = .reading
     hold.note(plan.bytes + bytes, for: call.caller.user, madeProgress: true)
     return true
   }
@@ -347,11 +353,11 @@ final class FetchCall {
 
   /// If the request's time is over first, the answer has no records, and the client asks again.
   private func waitForMemory(_ bytes: Int) {
-    isWaitingForMemory = true
+    state = .awaitingMemory
     hasWaited = true
     hold?.wait(for: bytes, of: call.caller.user, on: call.eventLoop) { [self] isGranted in
-      guard exchange(&isWaitingForMemory, with: false) else { return }
-      hasMemory = isGranted
+      guard state == .awaitingMemory else { return }
+      state = isGranted ? .grantedMemory : .reading
       if isGranted { advance() } else { answer() }
     }
   }
@@ -364,9 +370,10 @@ final class FetchCall {
   }
 
   private func wait(for indexes: ArraySlice<Int>) {
-    (isWaiting, hasWaited) = (true, true)
+    state = .awaitingRecords
+    hasWaited = true
     // One that is there already wakes it at once, and the others are not asked.
-    for index in indexes.prefix(Self.partitionsPerStep) where isWaiting && !sources[index].isWatched {
+    for index in indexes.prefix(Self.partitionsPerStep) where state == .awaitingRecords && !sources[index].isWatched {
       guard let partition = sources[index].partition else { continue }
       sources[index].isWatched = true
       let waiter = partition.whenReadable(
@@ -382,8 +389,8 @@ final class FetchCall {
         })
       sources[index].waiter = waiter
     }
-    guard isWaiting, indexes.count > Self.partitionsPerStep else { return }
-    later { if self.isWaiting { self.wait(for: indexes.dropFirst(Self.partitionsPerStep)) } }
+    guard state == .awaitingRecords, indexes.count > Self.partitionsPerStep else { return }
+    later { if self.state == .awaitingRecords { self.wait(for: indexes.dropFirst(Self.partitionsPerStep)) } }
   }
 
   /// Shortens the wait of a consumer that the log would send away, but that is better off here than at the leader.
@@ -403,15 +410,15 @@ final class FetchCall {
   }
 
   private func wake() {
-    guard isWaiting else { return }
-    isWaiting = false
+    guard state == .awaitingRecords else { return }
+    state = .reading
     // Not within the call that the log makes: it goes on with what it does first.
     call.eventLoop.assumeIsolated().execute { self.advance() }
   }
 
   private func expire() {
     plan.expire()
-    if isWaitingForMemory { answer() } else { wake() }
+    if state == .awaitingMemory { answer() } else { wake() }
   }
 
   private func stopWatching(_ index: Int) {
@@ -423,8 +430,7 @@ final class FetchCall {
   private func stopWaiting() {
     for index in sources.indices { stopWatching(index) }
     turn?.current?.onChange = nil
-    isWaiting = false
-    if exchange(&isWaitingForMemory, with: false) { hold?.release() }
+    if exchange(&state, with: .reading) == .awaitingMemory { hold?.release() }
     timer?.cancel()
     timer = nil
   }
