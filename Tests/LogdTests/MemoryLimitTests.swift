@@ -14,6 +14,7 @@ struct MemoryLimitTests {
   @Test func `Version 2 has one hierarchy, in which the lowest limit counts`() {
     #expect(find("0::/\n", ["memory.max": "1000\n"]) == 1000)
     #expect(find("0::/\n", ["memory.max": "max\n"]) == nil)
+    #expect(find("0::/\n", ["memory.max": "1000\n", "memory.high": "900\n"]) == 900)
     #expect(find("0::/pod/a:b\n", ["pod/a:b/memory.max": "3000\n", "pod/memory.max": "2000\n"]) == 2000)
   }
 

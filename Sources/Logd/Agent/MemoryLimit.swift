@@ -19,10 +19,14 @@ enum MemoryLimit {
       guard fields.count == 3, fields[1].isEmpty || fields[1].split(separator: ",").contains("memory") else {
         return []
       }
-      let (root, name) =
-        fields[1].isEmpty ? ("/sys/fs/cgroup", "memory.max") : ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")
+      // Above memory.high, the kernel stalls the process, and a stalled leader causes an election.
+      let (root, names) =
+        fields[1].isEmpty
+        ? ("/sys/fs/cgroup", ["memory.max", "memory.high"]) : ("/sys/fs/cgroup/memory", ["memory.limit_in_bytes"])
       let folders = fields[2].split(separator: "/").map(String.init)
-      return (0...folders.count).map { ([root] + folders.prefix($0) + [name]).joined(separator: "/") }
+      return (0...folders.count).flatMap { depth in
+        names.map { ([root] + folders.prefix(depth) + [$0]).joined(separator: "/") }
+      }
     }
   }
 
