@@ -13,9 +13,10 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
       on, nodes of older releases can no longer be part of the cluster, and there is no way back.
 
       Version 2 adds topics; version 3 tiering, mirrors, and Kafka's ACLs and users; version 4 queues and settings of \
-      groups; version 5 the schema registry, and locks of queues that survive a change of leader. The command shows \
-      what each member supports, and refuses if one of them is too old or does not answer. It asks you to type \
-      'yes', unless you give --yes.
+      groups; version 5 the schema registry, and locks of queues that survive a change of leader; version 6 \
+      compaction that keeps records compressed, and the deletion of finished jobs behind an unfinished one. The \
+      command shows what each member supports, and refuses if one of them is too old or does not answer. It asks you \
+      to type 'yes', unless you give --yes.
 
       Examples:
         logctl cluster upgrade

@@ -27,7 +27,7 @@ package final class Replica: Sendable {
     package var raft: Raft.Settings
     /// The version of a cluster that this node begins with an empty log.
     package var initialClusterVersion: ClusterVersion
-    /// The newest version that this node advertises and accepts. Only tests set one that is not released.
+    /// The newest version that this node advertises and accepts. Tests lower it to play an older release.
     package var supportedVersion = ClusterVersion.newest
     package var offsetsRetention = DeletionSettings.defaultOffsetsRetention
     /// nil: the node serves what it has, however old that is.
