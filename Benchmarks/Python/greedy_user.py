@@ -1,4 +1,4 @@
-"""One user pushes every limit of docs/operating/sizing.md at once, and another team has to go on.
+"""One user pushes every limit of docs/reference/limits.md at once, and another team has to go on.
 
 usage: LOGD=PATH LOGCTL=PATH greedy_user.py [SECONDS]
 

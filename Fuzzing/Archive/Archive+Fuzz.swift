@@ -21,7 +21,7 @@ extension FuzzTarget {
       }
       let index = ArchiveIndex(cluster: "c", listing: listing)
       for time in index.periods.flatMap({ [$0.lowerBound, $0.upperBound] }) {
-        // docs/guarantees.md lets a restore refuse a time once a clock was set back.
+        // docs/reference/guarantees.md lets a restore refuse a time once a clock was set back.
         if TimeCut(at: time, in: index.pieces, bases: index.bases)?.note != nil, (try? index.backup(at: time)) == nil {
           continue
         }

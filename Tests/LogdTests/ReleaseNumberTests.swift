@@ -8,5 +8,5 @@ func releaseNumbers() {
   let newestClusterVersions: [String: UInt32] = ["0.3.0": 4, "0.4.0": 5, "0.5.0": 5, "0.6.0": 6]
   #expect(
     newestClusterVersions[BuildVersion.current] == ClusterVersion.newest.rawValue,
-    "raise BuildVersion.current and the charts' versions, and add a row here and to docs/operating/upgrade.md")
+    "raise BuildVersion.current and the charts' versions, and add a row here and to docs/reference/versions.md")
 }

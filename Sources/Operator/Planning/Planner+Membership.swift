@@ -21,7 +21,7 @@ extension Planner {
   // MARK: The first start
 
   /// Bootstrap is done once in a log's life, on a server that was in no cluster, when no server was: an empty disk alone is
-  /// never a reason (DESIGN: identity).
+  /// never a reason.
   private func firstStart(_ situation: Situation) -> [Step] {
     if let failed = failedRestore(situation) { return [failed] }
     if situation.recordedClusterID != nil, let sign = situation.signOfLeader {

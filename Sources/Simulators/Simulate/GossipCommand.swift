@@ -12,7 +12,7 @@ struct GossipCommand: AsyncParsableCommand {
       A seed in which something does not hold ends the run with status 1, and is printed with the command that replays \
       it with a transcript. --crashes and --anomalies measure instead, with Lifeguard's parts on and off.
       """)
-  /// Lost packets alone make a member fail in about one of 16,000 seeds (docs/internals/gossip.md), so a campaign from a random seed
+  /// Lost packets alone make a member fail in about one of 16,000 seeds (docs/internals/simulation.md), so a campaign from a random seed
   /// will meet that. It fails when that happens four times as often, and more than a short campaign can owe to chance.
   private static let seedsPerFalseFailure: UInt64 = 4000
   private static let falseFailureSlack: UInt64 = 2

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Operator
 
-/// Today's operator takes over what released ones made: nothing restarts that docs/operating/upgrade.md does not announce.
+/// Today's operator takes over what released ones made: nothing restarts that docs/reference/versions.md does not announce.
 @Suite struct UpgradeTests {
   static let ofFirstRelease =
     ["plain", "tuned", "pinned"].map { ReleasedLog(release: "0.1.0", name: $0) }

@@ -1,6 +1,6 @@
 package import LogFormat
 
-/// A decision to destroy something, with the rule that allows it. docs/guarantees.md has a row for each rule.
+/// A decision to destroy something, with the rule that allows it. docs/reference/guarantees.md has a row for each rule.
 package struct Deletion: Hashable, Sendable {
   package enum Subject: Hashable, Sendable {
     case records(PartitionNumber, Range<Offset>)

@@ -4,7 +4,7 @@ import NIOCore
 import RegistryCore
 import Schemas
 
-/// The promises of docs/using/schemas.md, under the names that failures have.
+/// The promises of docs/reference/schemas.md, under the names that failures have.
 package enum SchemaInvariant: String, Sendable {
   case oneSchema = "schema invariant 1, an ID never names two schemas"
   case compatible = "schema invariant 2, a version satisfies its subject's level"

@@ -47,7 +47,7 @@ struct ModelJob {
   var mayBeUnfinished: Bool { state == .open || state == .failing || state == .uncertain }
 }
 
-/// A queue, as docs/using/queues.md explains it.
+/// A queue, as docs/reference/queues.md explains it.
 struct ModelQueue {
   /// The defaults of `logctl queues create`, where they differ from Kafka's.
   static let createdSettings = [

@@ -71,7 +71,7 @@ struct ModelRecord {
   var leastBytes: Int { batch.map { $0.bytes / $0.count / 2 } ?? content.bytes }
 }
 
-/// The settings of a topic, as docs/using/retention.md explains them.
+/// The settings of a topic, as docs/reference/retention.md explains them.
 struct TopicRules {
   /// Kafka's -1, as a number of milliseconds or bytes that no run reaches.
   private static let unlimited = 1 << 50

@@ -1,4 +1,4 @@
-/// The promises of docs/using/queues.md about dead letters and their redrive.
+/// The promises of docs/reference/queues.md about dead letters and their redrive.
 extension RetentionModel {
   /// Takes in the records that the server has appended to a partition, which must be dead letters or requested copies.
   mutating func adopt(

@@ -1,4 +1,4 @@
-/// The promises of docs/using/queues.md about jobs.
+/// The promises of docs/reference/queues.md about jobs.
 extension RetentionModel {
   enum Response {
     case accept, reject, renew

@@ -1,4 +1,4 @@
-/// The promises of docs/using/retention.md about records.
+/// The promises of docs/reference/retention.md about records.
 extension RetentionModel {
   /// A record takes no more than this on a disk beside its value, with its key, its headers and those of its batch.
   static let overheadBytes = 500
