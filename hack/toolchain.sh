@@ -52,14 +52,36 @@ with_quick_allocator() {
   fi
 }
 
+# Prints the memory of this machine or its container, in KiB, or nothing if it is not known.
+memory_kibibytes() {
+  local file bytes
+  {
+    awk '$1 == "MemTotal:" { print $2 }' /proc/meminfo || true
+    for file in /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; do
+      if read -r bytes <$file && [ "$bytes" != max ]; then echo $((bytes / 1024)); fi
+    done
+  } 2>/dev/null | sort -n | head -n1
+}
+
+# build_jobs PROCESSORS KIBIBYTES: prints SwiftPM's option if the memory allows fewer jobs than there are processors.
+#
+# Docker Desktop gives its machine all processors and half of the memory. The largest module takes 1.4 GiB to optimise.
+build_jobs() {
+  local kibibytes_per_job=$((1536 * 1024)) jobs
+  [ -n "${2:-}" ] || return 0
+  jobs=$(($2 / kibibytes_per_job))
+  if [ $jobs -lt "$1" ]; then echo "--jobs=$((jobs > 0 ? jobs : 1))"; fi
+}
+
 # swift_build ARGUMENT...: runs `swift build`.
 swift_build() {
   # SwiftPM evaluates all manifests again when any variable changes, such as those that make and these scripts set.
-  local name options=()
+  local name jobs options=()
+  jobs=$(build_jobs "$(getconf _NPROCESSORS_ONLN)" "$(memory_kibibytes)")
   for name in BASE BYTES DEPENDENTS FILTER LC_CTYPE MAKEFLAGS MAKELEVEL MAKEOVERRIDES MAKE_TERMERR MAKE_TERMOUT MFLAGS MINUTES \
     NO_COLOR OLDPWD PARTS PROGLOG_PROGRAMS SHLVL STAGES STRICT_SKIPS; do
     options+=(-u "$name")
   done
   # The default build system of Swift 6.4 makes no single test program, and cannot link Foundation statically.
-  with_quick_allocator env "${options[@]}" swift build --build-system native "$@"
+  with_quick_allocator env "${options[@]}" swift build --build-system native ${jobs:+"$jobs"} "$@"
 }
