@@ -149,16 +149,20 @@ extension OpenSegment {
     var found: [TopicBatch] = []
     var bytes = 0
     var next: Offset?
+    var loadedCount = 0
     for (number, location) in locations.enumerated() {
       let budget = found.isEmpty ? .max : maximumBytes - bytes
       guard let batch = try reader.read(partition, locations[(locations.startIndex + number)...], maximumBytes: budget),
         batch.baseOffset == location.offset, next.map({ $0 == location.offset }) ?? (location.offset <= offset),
         batch.nextOffset > offset
       else { break }
-      // The others are likely to be about as large.
-      if found.isEmpty { reader.prefetch(locations.prefix(max(0, maximumBytes) / batch.byteCount).dropFirst()) }
       found.append(batch)
       bytes += batch.byteCount
+      if found.count > loadedCount {
+        // The others are likely to be about as large.
+        let expected = locations.dropFirst(found.count).prefix(max(0, maximumBytes - bytes) / batch.byteCount)
+        loadedCount = found.count + reader.prefetch(expected)
+      }
       next = batch.nextOffset
     }
     return found
@@ -169,6 +173,8 @@ extension OpenSegment {
 private struct LocatedBatchReader {
   /// Batches that are no further apart come from the disk together, because volumes limit the number of operations.
   private static let loadedGapBytes = UInt64(BackgroundWindow.operationBytes / 2)
+  /// One small batch before large ones makes the reader expect too many, so it asks the disk for no more at a time.
+  private static let mostLoadedBytes = 4 << 20
   /// Most batches of small records are whole in this, and copying it from the page cache costs as much as a system call.
   private static let leastBytes = 8 << 10
   /// The next batch is expected to be at most a sixteenth larger.
@@ -187,18 +193,24 @@ private struct LocatedBatchReader {
     self.limit = limit.rawValue
   }
 
-  /// Asks the disk for all these batches at once.
-  func prefetch(_ locations: ArraySlice<BatchLocation>) {
+  /// Asks the disk for these batches at once, and returns how many of them that has covered.
+  func prefetch(_ locations: ArraySlice<BatchLocation>) -> Int {
     var ranges: [Range<UInt64>] = []
-    for start in locations.lazy.map(\.position.rawValue) {
+    var bytes = 0
+    var count = 0
+    for start in locations.lazy.map(\.position.rawValue) where bytes < Self.mostLoadedBytes {
+      count += 1
       let end = min(start + UInt64(expectedBytes), limit)
       if let last = ranges.last, (last.lowerBound...last.upperBound + Self.loadedGapBytes).contains(start) {
-        ranges[ranges.count - 1] = last.lowerBound..<end
+        ranges[ranges.count - 1] = last.lowerBound..<max(end, last.upperBound)
+        bytes += Int(max(end, last.upperBound) - last.upperBound)
       } else {
         ranges.append(start..<end)
+        bytes += Int(end - start)
       }
     }
     ranges.map { FileRange(file: file, position: $0.lowerBound, count: $0.count) }.load()
+    return count
   }
 
   /// The batch at the first of the locations, the others being those that will be read next. nil when it is not there, or too large.

@@ -101,6 +101,20 @@ struct MergedBatch {
     case .log(let batch): batch.baseOffset..<batch.nextOffset
     }
   }
+
+  static func decode(block: ByteBuffer, of partition: PartitionNumber, isVerified: Bool) throws -> [MergedBatch] {
+    var bytes = block
+    var batches: [MergedBatch] = []
+    while bytes.readableBytes > 0 {
+      let time = try bytes.readTime()
+      let contents: Contents =
+        try partition == .log
+        ? .log(RecordBatch(decoding: &bytes))
+        : .topic(TopicBatch(decoding: &bytes, mayHaveHoles: true, isVerified: isVerified))
+      batches.append(MergedBatch(contents: contents, appendTime: time))
+    }
+    return batches
+  }
 }
 
 /// An open merged file: runs, their directory, and a trailer. `docs/internals/formats.md` has the tables.
@@ -156,7 +170,8 @@ struct MergedFileReader {
       let range = FileRange(file: file, position: block.position, count: Int(block.bytes))
       // A reader at the start of a run usually comes from the run before.
       range.load(readingAheadTo: stored.end, isSequential: block.position == stored.position)
-      for batch in try batches(in: block, of: stored.run.partition) where batch.offsets.upperBound > offset {
+      for batch in try batches(in: block, of: stored.run.partition, trustsBlock: true)
+      where batch.offsets.upperBound > offset {
         guard body(batch) else { return false }
       }
     }
@@ -195,20 +210,15 @@ struct MergedFileReader {
     return blocks
   }
 
-  func batches(in block: Block, of partition: PartitionNumber) throws(LogError) -> [MergedBatch] {
-    var bytes = try file.read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
-    var batches: [MergedBatch] = []
-    do {
-      while bytes.readableBytes > 0 {
-        let time = try bytes.readTime()
-        let contents: MergedBatch.Contents =
-          try partition == .log
-          ? .log(RecordBatch(decoding: &bytes))
-          : .topic(TopicBatch(decoding: &bytes, mayHaveHoles: true, isVerified: true))
-        batches.append(MergedBatch(contents: contents, appendTime: time))
-      }
-    } catch { throw file.damaged(at: block.position, "\(error)") }
-    return batches
+  /// - Parameter trustsBlock: whether the block's checksum is enough. ``MergedFileWriter`` has verified those of the
+  ///   batches after it, so only code that copies or compares them repeats that.
+  func batches(
+    in block: Block, of partition: PartitionNumber, trustsBlock: Bool = false
+  ) throws(LogError) -> [MergedBatch] {
+    let bytes = try file.read(at: block.position, count: Int(block.bytes), checksum: block.checksum)
+    do { return try MergedBatch.decode(block: bytes, of: partition, isVerified: trustsBlock) } catch {
+      throw file.damaged(at: block.position, "\(error)")
+    }
   }
 
   /// Checks every byte.

@@ -108,9 +108,13 @@ struct MergedFileWriter {
   }
 
   private mutating func endBlock() throws(LogError) {
-    guard block.readableBytes > 0 else { return }
+    guard let run = open, block.readableBytes > 0 else { return }
     table.writeMultipleIntegers(
       blockEnd.rawValue, UInt32(block.readableBytes), CRC32C.checksum(of: block), endianness: .little)
+    // Consumers' reads trust that checksum, so it must not cover bytes that have changed in memory.
+    do { _ = try MergedBatch.decode(block: block, of: run.partition, isVerified: false) } catch {
+      throw .damaged(file: Self.temporaryStem, position: FilePosition(position), what: "\(error)")
+    }
     try write(block)
     block.clear()
   }
