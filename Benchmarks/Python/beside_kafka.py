@@ -1,6 +1,6 @@
 """The load of KafkaBenchmark: servers of ProgLog and as many brokers of Apache Kafka take the same work.
 
-One system runs at a time: idle brokers take up to half a processor for minutes, while their JVMs compile.
+The systems take turns, round by round, because a shared machine changes its speed within minutes.
 
 The argument is a folder with 30 GB of disk space. WORK is a regular expression that chooses rows by name, and ROUNDS says how many rounds
 follow those that warm up (default 5). EARLIER_LOGD may name an earlier release with its logctl beside it,
@@ -8,6 +8,7 @@ which then takes the first rows too. Each row of the result is a line of JSON; p
 """
 
 import collections
+import contextlib
 import json
 import os
 import pathlib
@@ -18,7 +19,7 @@ import sys
 import tempfile
 import time
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from confluent_kafka.admin import NewTopic
@@ -117,33 +118,48 @@ def prepare(work: Work, clients: tuple[Java, Librdkafka], cluster: Cluster, topi
     return lambda: client.consume(cluster, topic, work.partitions, work.records)
 
 
-def measure(work: Work, load: Callable[[], float], servers: list[Program], leader: Program | None = None) -> list[Round]:
-    compilers = [task for server in servers for task in threads_named(server.process.pid, ("C1 Compiler", "C2 Compiler"))]
+class System(NamedTuple):
+    name: str
+    load: Callable[[], float]
+    servers: list[Program]
+    # Only ProgLog has these.
+    leader: Program | None = None
+    settle: Callable[[], None] = lambda: None
+
+
+def take_round(work: Work, system: System) -> Round:
+    compilers = [task for server in system.servers for task in threads_named(server.process.pid, ("C1 Compiler", "C2 Compiler"))]
 
     def sample() -> tuple[float, float, dict[str, float], float]:
         # The client is the only child that ends during a round.
         ended = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return (sum(server.processor_seconds() for server in servers), ended.ru_utime + ended.ru_stime,
-                thread_seconds(leader) if leader else {}, sum(map(task_seconds, compilers)))
+        return (sum(server.processor_seconds() for server in system.servers), ended.ru_utime + ended.ru_stime,
+                thread_seconds(system.leader) if system.leader else {}, sum(map(task_seconds, compilers)))
 
-    def take_round() -> Round:
-        # No round pays for what the one before has left in the page cache.
-        os.sync()
-        before, figure, after = sample(), load(), sample()
-        gigabytes = megabytes(work.records) / 1000
-        threads = {job: (seconds - before[2][job]) / gigabytes for job, seconds in after[2].items()}
-        turn = Round(figure, (after[0] - before[0]) / gigabytes, (after[1] - before[1]) / gigabytes, threads, (after[3] - before[3]) / gigabytes)
-        print(f"{time.strftime('%T')} {'ProgLog' if leader else 'Kafka'}, {work.name}: {figure:.2f}, {turn.processor:.2f} s/GB", file=sys.stderr, flush=True)
-        return turn
-
-    for _ in range(MOST_WARM_UP_ROUNDS):
-        turn = take_round()
-        if turn.compilers < WARM_COMPILER_SHARE * turn.processor:
-            break
-    return [take_round() for _ in range(ROUNDS)]
+    # No round pays for what the one before has left in the page cache.
+    os.sync()
+    before, figure, after = sample(), system.load(), sample()
+    gigabytes = megabytes(work.records) / 1000
+    threads = {job: (seconds - before[2][job]) / gigabytes for job, seconds in after[2].items()}
+    turn = Round(figure, (after[0] - before[0]) / gigabytes, (after[1] - before[1]) / gigabytes, threads, (after[3] - before[3]) / gigabytes)
+    print(f"{time.strftime('%T')} {system.name}, {work.name}: {figure:.2f}, {turn.processor:.2f} s/GB", file=sys.stderr, flush=True)
+    if work.kind == "produce":
+        system.settle()
+    return turn
 
 
-def measure_proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], certificates: pathlib.Path | None, program: str) -> list[Round]:
+def measure(work: Work, systems: list[System]) -> list[list[Round]]:
+    for system in systems:
+        system.settle()
+        for _ in range(MOST_WARM_UP_ROUNDS):
+            turn = take_round(work, system)
+            if turn.compilers < WARM_COMPILER_SHARE * turn.processor:
+                break
+    return [list(rounds) for rounds in zip(*([take_round(work, system) for system in systems] for _ in range(ROUNDS)))]
+
+
+@contextlib.contextmanager
+def proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], certificates: pathlib.Path | None, program: str) -> Iterator[System]:
     """On new nodes, for a deleted topic would keep its disk space."""
     with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
         cluster = ProgLog(site, setup.size, certificates, [f"--retention-interval={RETENTION_SECONDS}s", *setup.flags], program)
@@ -151,20 +167,17 @@ def measure_proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], 
             # a48812b begins without topics.
             subprocess.run([pathlib.Path(program).with_name("logctl"), "cluster", "upgrade", "--yes", *cluster.access], check=True,
                            stdout=subprocess.DEVNULL)
-        load, leader = prepare(work, clients, cluster, "load"), cluster.leader()
-        if work.kind == "consume":
-            await_merges(cluster.nodes.values())
-        rounds = measure(work, load, list(cluster.nodes.values()), leader)
+        load, leader, nodes = prepare(work, clients, cluster, "load"), cluster.leader(), cluster.nodes.values()
+        yield System("ProgLog" if program == LOGD else "earlier", load, list(nodes), leader, lambda: await_merges(nodes))
         assert cluster.leader() is leader, "the leader has changed"
-        return rounds
 
 
-def measure_kafka(cluster: Kafka, work: Work, clients: tuple[Java, Librdkafka]) -> list[Round]:
+@contextlib.contextmanager
+def kafka(cluster: Kafka, work: Work, clients: tuple[Java, Librdkafka]) -> Iterator[System]:
     """On the same brokers each time, so that their code is compiled."""
     topic = uuid.uuid4().hex
-    rounds = measure(work, prepare(work, clients, cluster, topic), cluster.nodes)
+    yield System("Kafka", prepare(work, clients, cluster, topic), cluster.nodes)
     delete_topics(cluster, [topic])
-    return rounds
 
 
 def report(name: str, work: Work, ours: list[Round], theirs: list[Round], earlier: list[Round]) -> None:
@@ -188,13 +201,13 @@ def run(setup: Setup, works: list[Work]) -> None:
     with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
         certificates = issue_certificates(site.folder / "certificates", nodes=3) if setup.has_tls else None
         clients = Java(site, certificates), Librdkafka(site)
-        ours, earlier = [], []
+        brokers = Kafka(site, setup.size, BROKER + setup.broker_settings, JVM, certificates)
+        programs = [LOGD, EARLIER_LOGD] if EARLIER_LOGD and not setup.prefix else [LOGD]
         for work in works:
-            ours.append(measure_proglog(setup, work, clients, certificates, LOGD))
-            earlier.append(measure_proglog(setup, work, clients, certificates, EARLIER_LOGD) if EARLIER_LOGD and not setup.prefix else [])
-        kafka = Kafka(site, setup.size, BROKER + setup.broker_settings, JVM, certificates)
-        for work, rounds, earlier_rounds in zip(works, ours, earlier):
-            report(setup.prefix + work.name, work, rounds, measure_kafka(kafka, work, clients), earlier_rounds)
+            with contextlib.ExitStack() as stack:
+                systems = [stack.enter_context(proglog(setup, work, clients, certificates, program)) for program in programs]
+                ours, *earlier, theirs = measure(work, [*systems, stack.enter_context(kafka(brokers, work, clients))])
+            report(setup.prefix + work.name, work, ours, theirs, earlier[0] if earlier else [])
 
 
 def main() -> None:
