@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import Synchronization
 import Testing
 
 @testable import CommitLog
@@ -42,7 +43,8 @@ struct ReadCostTests {
     try file.write([ByteBuffer(repeating: 1, count: 1)], at: 0)
     try file.truncate(to: 4 << 20)
     _ = try file.read(at: 0, count: 1)
-    try #require(disk.scheduler.seesPageCache.load(ordering: .relaxed) as Bool)
+    let seesPageCache = disk.scheduler.seesPageCache.load(ordering: .relaxed)
+    try #require(seesPageCache)
 
     #expect(try file.read(at: 2 << 20, count: count).readableBytes == count)
     let hole = try #require(file as? DiskFile)

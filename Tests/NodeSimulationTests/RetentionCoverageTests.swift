@@ -23,7 +23,8 @@ struct RetentionCoverageTests {
   }
 
   @Test func `Each setting of a topic is drawn or listed`() throws {
-    let all = try names(/(?:let \w+ = |(?="[\w.]+":))"([a-z][\w.]+)"/, in: "Sources/Formats/KafkaProtocol/TopicConfig.swift")
+    let all = try names(
+      /(?:let \w+ = |(?="[\w.]+":))"([a-z][\w.]+)"/, in: "Sources/Formats/KafkaProtocol/TopicConfig.swift")
     expect(
       all, areDrawn: RetentionChoices.topicSettings.keys,
       or: [
