@@ -144,6 +144,8 @@ def test_a_lock_from_version_4_lasts_once_it_is_renewed_in_version_5(start):
 
 def test_a_job_that_keeps_finished_ones_is_named_early_with_a_remedy_that_works():
     flags = (
+        # From version 6, a merge removes the finished jobs behind it.
+        "--initial-cluster-version=5",
         "--max-store-bytes=1MiB",
         "--max-record-bytes=64KiB",
         "--max-batch-bytes=256KiB",
