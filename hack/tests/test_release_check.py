@@ -51,7 +51,7 @@ def test_an_edit_outdates_the_stages_that_depend_on_it():
     run("make", "release-check", "STAGES=kind simulate-log")
     for path, valid in [
         ("docs/internals/testing.md", {"kind", "simulate-log"}),
-        ("docs/quickstart.md", {"simulate-log"}),
+        ("docs/tutorial.md", {"simulate-log"}),
         ("Sources/New.swift", set()),
     ]:
         Path(path).write_text("new")
