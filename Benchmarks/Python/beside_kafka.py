@@ -24,11 +24,11 @@ from typing import NamedTuple
 
 from confluent_kafka.admin import NewTopic
 
-from kafka_peer import BROKER, delete_topics
+from kafka_peer import BROKER, MEASURED_JVM, compiler_threads, delete_topics
 from merges import RETENTION_SECONDS, await_merges
-from mirror_clusters import KAFKAS_OWN_JVM, LOGD, Cluster, Kafka, ProgLog, Program, Site, issue_certificates
+from mirror_clusters import LOGD, Cluster, Kafka, ProgLog, Program, Site, issue_certificates
 from perf_clients import LARGE, Java, Librdkafka, megabytes
-from processor_time import seconds_by_thread, task_seconds, threads_named
+from processor_time import seconds_by_thread, task_seconds
 
 FOLDER, WORK, ROUNDS = sys.argv[1], re.compile(os.environ.get("WORK", "")), int(os.environ.get("ROUNDS") or 5)
 EARLIER_LOGD = os.environ.get("EARLIER_LOGD")
@@ -36,8 +36,6 @@ ZSTD = {**LARGE, "compression.type": "zstd"}
 # Kafka is warm once its compilers take less than this share of its time in a round.
 WARM_COMPILER_SHARE = 0.05
 MOST_WARM_UP_ROUNDS = 15
-# A compiler thread that ended would take its processor time with it.
-JVM = {**KAFKAS_OWN_JVM, "KAFKA_OPTS": "-XX:-UseDynamicNumberOfCompilerThreads"}
 
 
 class Work(NamedTuple):
@@ -128,7 +126,7 @@ class System(NamedTuple):
 
 
 def take_round(work: Work, system: System) -> Round:
-    compilers = [task for server in system.servers for task in threads_named(server.process.pid, ("C1 Compiler", "C2 Compiler"))]
+    compilers = compiler_threads(system.servers)
 
     def sample() -> tuple[float, float, dict[str, float], float]:
         # The client is the only child that ends during a round.
@@ -201,7 +199,7 @@ def run(setup: Setup, works: list[Work]) -> None:
     with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
         certificates = issue_certificates(site.folder / "certificates", nodes=3) if setup.has_tls else None
         clients = Java(site, certificates), Librdkafka(site)
-        brokers = Kafka(site, setup.size, BROKER + setup.broker_settings, JVM, certificates)
+        brokers = Kafka(site, setup.size, BROKER + setup.broker_settings, MEASURED_JVM, certificates)
         programs = [LOGD, EARLIER_LOGD] if EARLIER_LOGD and not setup.prefix else [LOGD]
         for work in works:
             with contextlib.ExitStack() as stack:

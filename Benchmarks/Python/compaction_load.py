@@ -22,11 +22,11 @@ from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 
 from cluster import TIMEOUT
 from compaction_records import changelog
-from kafka_peer import BROKER, delete_topics
+from kafka_peer import BROKER, MEASURED_JVM, compiler_threads, delete_topics
 from kafka_wire import Connection
-from mirror_clusters import KAFKAS_OWN_JVM, LOGCTL, Cluster, Kafka, ProgLog, Site, eventually, results
+from mirror_clusters import LOGCTL, Cluster, Kafka, ProgLog, Site, eventually, results
 from network_load import Figures, print_rows
-from processor_time import process_seconds, task_seconds, threads_named
+from processor_time import process_seconds, task_seconds
 from steady_report import say
 
 MEGABYTE = 1_000_000
@@ -141,12 +141,10 @@ class KafkaSide:
     """One broker takes all cases, so that its code stays compiled."""
 
     def __init__(self, site: Site) -> None:
-        # A compiler thread that ended would take its processor time with it.
-        jvm = {**KAFKAS_OWN_JVM, "KAFKA_OPTS": "-XX:-UseDynamicNumberOfCompilerThreads"}
-        self.cluster = Kafka(site, 1, BROKER + CLEANER, jvm)
+        self.cluster = Kafka(site, 1, BROKER + CLEANER, MEASURED_JVM)
         self.data = site.folder / "kafka-0"
         self.broker = self.cluster.nodes[0]
-        self.compilers = threads_named(self.broker.process.pid, ("C1 Compiler", "C2 Compiler"))
+        self.compilers = compiler_threads([self.broker])
         assert self.compilers, "the broker has no compiler threads of HotSpot"
 
     def fill(self, case: Case, size: int) -> Produced:

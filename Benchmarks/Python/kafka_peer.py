@@ -1,6 +1,10 @@
 """Apache Kafka as the peer of a benchmark. Its brokers take one work after another, so that their code stays compiled."""
 
-from mirror_clusters import TIMEOUT, Kafka, eventually, results
+import pathlib
+from collections.abc import Iterable
+
+from mirror_clusters import KAFKAS_OWN_JVM, TIMEOUT, Kafka, Program, eventually, results
+from processor_time import threads_named
 
 # Kafka's defaults where mirror_clusters.py has others, and deleted topics that leave the disk at once.
 BROKER = """
@@ -10,6 +14,12 @@ BROKER = """
     log.index.size.max.bytes=10485760
     log.segment.delete.delay.ms=0
     """
+# A compiler thread that ended would take its processor time with it.
+MEASURED_JVM = {**KAFKAS_OWN_JVM, "KAFKA_OPTS": "-XX:-UseDynamicNumberOfCompilerThreads"}
+
+
+def compiler_threads(servers: Iterable[Program]) -> list[pathlib.Path]:
+    return [task for server in servers for task in threads_named(server.process.pid, ("C1 Compiler", "C2 Compiler"))]
 
 
 def delete_topics(cluster: Kafka, topics: list[str]) -> None:

@@ -10,9 +10,8 @@ from typing import NamedTuple
 
 from confluent_kafka.admin import NewTopic
 
-from kafka_peer import BROKER, delete_topics
-from mirror_clusters import KAFKAS_OWN_JVM, Cluster, Kafka, ProgLog, Program, Site, eventually
-from processor_time import threads_named
+from kafka_peer import BROKER, MEASURED_JVM, compiler_threads, delete_topics
+from mirror_clusters import Cluster, Kafka, ProgLog, Program, Site, eventually
 from steady_works import Shape
 
 NODES = int(os.environ.get("NODES") or 3)
@@ -58,10 +57,8 @@ class KafkaSystem:
     """The same brokers each time, so that their code is compiled."""
 
     def __init__(self, site: Site) -> None:
-        # A compiler thread that ended would take its processor time with it.
-        jvm = {**KAFKAS_OWN_JVM, "KAFKA_OPTS": "-XX:-UseDynamicNumberOfCompilerThreads"}
-        self.cluster = Kafka(site, NODES, BROKER + "log.initial.task.delay.ms=0\n", jvm)
-        self.compilers = [task for node in self.cluster.nodes for task in threads_named(node.process.pid, ("C1 Compiler", "C2 Compiler"))]
+        self.cluster = Kafka(site, NODES, BROKER + "log.initial.task.delay.ms=0\n", MEASURED_JVM)
+        self.compilers = compiler_threads(self.cluster.nodes)
         assert self.compilers, "the brokers have no compiler threads of HotSpot"
         self.topics: list[str] = []
         self.partitions = 0
