@@ -91,10 +91,13 @@ class Rights(unittest.TestCase):
         # A follower sends a permitted abort on to the leader, with NOT_LEADER_OR_FOLLOWER.
         self.assertEqual([codes(self.ann), codes(self.admin)], [(31, 31), (6, 0)])
         right = dict(operation=kafka_admin.CLUSTER_ACTION, permission_type=3)
-        self.admin.ask("CreateAcls", 3, resource_type=4, resource_name="kafka-cluster", resource_pattern_type=3, principal="User:ann", host="*", **right)
-        self.addCleanup(self.admin.ask, "DeleteAcls", 3, resource_type_filter=4, resource_name_filter=None, pattern_type_filter=1,
-                        principal_filter=None, host_filter=None, **right)
-        eventually("ClusterAction lets ann abort, and no more", lambda: codes(self.ann) == (6, 31))
+        # In some rounds the follower gets the ACL only after it has refused the abort, and must judge it again.
+        for _ in range(50):
+            self.admin.ask("CreateAcls", 3, resource_type=4, resource_name="kafka-cluster", resource_pattern_type=3, principal="User:ann", host="*", **right)
+            self.assertEqual(codes(self.ann), (6, 31))
+            self.admin.ask("DeleteAcls", 3, resource_type_filter=4, resource_name_filter=None, pattern_type_filter=1,
+                           principal_filter=None, host_filter=None, **right)
+            eventually("ann may not abort any more", lambda: codes(self.ann) == (31, 31), every=0)
 
     def test_authorized_operations_follow_the_rules(self):
         found = self.ann.ask("Metadata", 12, name="mine", include_topic_authorized_operations=True).topics[0].authorized_operations

@@ -32,9 +32,7 @@ extension KafkaHandlers {
 extension KafkaHandlers: RefusalReview.Reviewer {
   /// Call it before the request is judged.
   func makeReview(_ api: KafkaAPI, _ body: ByteBuffer) -> RefusalReview {
-    let route = RequestTable[api].route
-    let isRepeatable = route == .afterElection || route == .afterElectionOrError || api == .describeProducers
-    return RefusalReview(reviewer: self, api: api, mark: broker.confirmation.mark, body: isRepeatable ? body : nil)
+    RefusalReview(reviewer: self, api: api, mark: broker.confirmation.mark, body: api.isRepeatable ? body : nil)
   }
 
   func hold(_ answer: KafkaCall.Answer, of call: KafkaCall, for review: RefusalReview) {
@@ -54,6 +52,15 @@ extension KafkaHandlers: RefusalReview.Reviewer {
 }
 
 extension KafkaAPI {
+  /// Whether serving the request twice does the same as serving it once. An abort fences its producer's epoch, so a
+  /// second one cannot end a later transaction.
+  fileprivate var isRepeatable: Bool {
+    switch RequestTable[self].route {
+    case .afterElection, .afterElectionOrError: true
+    default: self == .describeProducers || self == .writeTxnMarkers
+    }
+  }
+
   /// This is false for the requests that clients send in long runs and that change nothing which a confirmation would show.
   /// Metadata confirms the topics that it creates by itself.
   var mayWrite: Bool {
