@@ -33,6 +33,25 @@ struct ReadCostTests {
     #expect(disk.readBytes - before < served + served / (isSorted ? 100 : 10))
   }
 
+  @Test func `Each operation of a sequential reader brings its full size`() throws {
+    let disk = DiskFileSystem()
+    let path = "/var/tmp/proglog-\(getpid())-sequential"
+    let file = try #require(try disk.open(path, .created) as? DiskFile)
+    try disk.remove(path)
+    let operation = BackgroundWindow.operationBytes
+    try file.write([ByteBuffer(repeating: 1, count: 4 * operation)], at: 0)
+    try file.sync()
+    _ = try file.read(at: 0, count: 1)
+    file.evict()
+
+    let blockBytes = 70_000
+    for position in stride(from: 0, to: operation, by: blockBytes) {
+      FileRange(file: file, position: UInt64(position), count: blockBytes)
+        .load(readingAheadTo: UInt64(4 * operation), isSequential: position == 0)
+    }
+    #expect(file.isCached(at: 0, count: 2 * operation))
+  }
+
   /// Like all pages on ZFS that are not mapped, a hole in tmpfs never enters the page cache.
   @Test(arguments: [1, 1 << 20])
   func `Reads stop waiting for the disk if the page cache lacks what was just read`(count: Int) throws {

@@ -44,14 +44,33 @@ extension FileRange {
   /// operation is filled up, but not beyond `limit`.
   func load(readingAheadTo limit: UInt64, isSequential: Bool = false) {
     guard let disk, position < limit, !disk.isCached(at: position, count: count) else { return }
-    var range = self
-    if isSequential || (position > 0 && disk.isCached(at: position - 1, count: 1)) {
-      let lead = Int(position % UInt64(getpagesize()))
+    var range = droppingCachedPages(on: disk)
+    guard range.position < limit else { return }
+    if isSequential || (range.position > 0 && disk.isCached(at: range.position - 1, count: 1)) {
+      let lead = Int(range.position % UInt64(getpagesize()))
       let operation = BackgroundWindow.operationBytes
-      range.count = (lead + count + operation - 1) / operation * operation - lead
+      range.count = (lead + range.count + operation - 1) / operation * operation - lead
     }
-    range.count = min(range.count, Int(clamping: limit - position))
+    range.count = min(range.count, Int(clamping: limit - range.position))
     [range].load()
+  }
+
+  /// The previous operation usually ends within this range. One that began at its start would bring that much less.
+  private func droppingCachedPages(on disk: DiskFile) -> FileRange {
+    let page = UInt64(getpagesize())
+    let end = position + UInt64(count)
+    var first = position / page
+    var last = (end - 1) / page
+    while first < last {
+      let middle = (first + last) / 2
+      if disk.isCached(at: position, count: Int((middle + 1) * page - position)) {
+        first = middle + 1
+      } else {
+        last = middle
+      }
+    }
+    let start = max(position, first * page)
+    return FileRange(file: file, position: start, count: Int(end - start))
   }
 
   fileprivate var disk: DiskFile? { file as? DiskFile }
