@@ -190,7 +190,9 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
       let window = try await leader { try await $0.deleteTopic(topic.name, id: topic.id, at: $1) }
       try Terminal.say("topic \(topic.name) is deleted")
       guard window > .zero else { return }
-      Terminal.complain("'logctl topics undelete \(topic.name)' restores it for up to \(DurationText.roughly(window))")
+      Terminal.complain(
+        "'logctl topics undelete \(topic.name)' restores it for up to \(DurationText.roughly(window)), unless a disk fills up"
+      )
     }
   }
 

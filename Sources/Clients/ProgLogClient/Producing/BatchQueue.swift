@@ -297,7 +297,7 @@ struct BatchQueue<Value: Batchable>: Sendable {
     let wait =
       switch self.lastError {
       case .deadlineExceeded(let wait, _)?: wait
-      case let error?: "a leader to send to (\(error.cause))"
+      case let error?: "the records to be accepted (\(error.cause))"
       case nil: "a leader to send to"
       }
     return .deadlineExceeded(waitingFor: wait, timeout: self.configuration.deliveryTimeout)
