@@ -186,7 +186,7 @@ def write_period(server, step):
         eventually("it is compacted", lambda codec=codec: server.read(codec) == prices(step + 1, step + 1), every=0.5)
 
 
-def write(site, folder):
+def write(site, folder, write_period=write_period):
     data = folder / "killed"
     s3 = start_s3(site)
     clock = WrongClock(site.folder)
@@ -227,8 +227,13 @@ def expect_kept(server):
         for queue in "mail", "alerts":
             assert list(server.read(f"{period}-{queue}.dead").values())[-2:] == [job(offset) for offset in DEAD]
         assert server.offsets(f"{period}-skipped") >= set(range(SKIPPED))
-        assert server.offsets(f"{period}-forever") == set(range(JOBS))
         assert server.offsets(f"{period}-ordered") == {1, 2}
+
+
+def expect_endless_retention(server):
+    expect_kept(server)
+    for period in PERIODS:
+        assert server.offsets(f"{period}-forever") == set(range(JOBS))
 
 
 def expect_fixed_topics(server, queue):
@@ -239,20 +244,19 @@ def expect_fixed_topics(server, queue):
     consumer.close()
 
 
-@pytest.mark.parametrize("is_restored", [False, True])
-def test_a_log_of_release_0_5_and_its_archive_keep_their_records_in_version_6(tmp_path, is_restored):
+def check(golden, written_at, tmp_path, is_restored, expect_records):
     data = tmp_path / "data"
     with Site(tmp_path) as site:
         clock = WrongClock(tmp_path)
-        clock.set(WRITTEN_AT + 60 - time.time())
+        clock.set(written_at + 60 - time.time())
         environment = clock.environment
         if is_restored:
-            logctl(f"restore s3://backups/logs --data-dir {data}", start_s3(site, GOLDEN / "bucket") | environment)
+            logctl(f"restore s3://backups/logs --data-dir {data}", start_s3(site, golden / "bucket") | environment)
         else:
-            shutil.copytree(GOLDEN / "killed", data)
+            shutil.copytree(golden / "killed", data)
         logctl(f"log verify {data}")
         server = Server(site, data, None, environment)
-        expect_kept(server)
+        expect_records(server)
         for codec in CODECS:
             # A merge may have begun with the last step.
             assert prices(3, 3).items() <= server.read(codec).items() <= prices(3, 2).items()
@@ -272,7 +276,7 @@ def test_a_log_of_release_0_5_and_its_archive_keep_their_records_in_version_6(tm
             # In 0.5.0, this deleted the letters and their jobs.
             server.settle(f"{period}-notify", server.take(f"{period}-notify", len(DEAD)).values())
         server.logctl("log merge")
-        expect_kept(server)
+        expect_records(server)
         for codec in CODECS:
             assert server.read(codec) == prices(3, 3)
         for period in PERIODS:
@@ -283,6 +287,11 @@ def test_a_log_of_release_0_5_and_its_archive_keep_their_records_in_version_6(tm
                 assert set(server.take(queue, len(waiting) + len(DEAD))) == waiting | set(DEAD)
         expect_fixed_topics(server, "late-forever")
         assert server.stop() == 0
+
+
+@pytest.mark.parametrize("is_restored", [False, True])
+def test_a_log_of_release_0_5_and_its_archive_keep_their_records_in_version_6(tmp_path, is_restored):
+    check(GOLDEN, WRITTEN_AT, tmp_path, is_restored, expect_endless_retention)
 
 
 if __name__ == "__main__":
