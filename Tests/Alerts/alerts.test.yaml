@@ -24,6 +24,7 @@ tests:
     input_series:
       - {series: 'proglog_operator_ready{namespace="shop",name="log"}', values: 0x60}
       - {series: 'proglog_operator_has_leader{namespace="shop",name="log"}', values: 0x60}
+      - {series: 'proglog_raft_has_leader{namespace="shop",job="shop/log",instance="a"}', values: 0x60}
       - {series: 'proglog_operator_plan_blocked_seconds{namespace="shop",name="log"}', values: 0+60x60}
       - {series: 'controller_runtime_max_concurrent_reconciles{controller="proglog"}', values: 4x60}
     promql_expr_test:
@@ -36,6 +37,18 @@ tests:
           - {labels: '{alertname="ProgLogNoLeader"}', value: 1}
           - {labels: '{alertname="ProgLogNotReady"}', value: 1}
           - {labels: '{alertname="ProgLogPlanBlocked"}', value: 1}
+
+  - name: without the operator, one cluster has no leader, and another has a server that is cut off
+    interval: 1m
+    input_series:
+      - {series: 'proglog_raft_has_leader{job="orders",instance="a"}', values: 0x10}
+      - {series: 'proglog_raft_has_leader{job="orders",instance="b"}', values: 0x10}
+      - {series: 'proglog_raft_has_leader{job="audit",instance="c"}', values: 0x10}
+      - {series: 'proglog_raft_has_leader{job="audit",instance="d"}', values: 1x10}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count by (name) (ALERTS{alertstate="firing",alertname="ProgLogNoLeader"})
+        exp_samples: [{labels: '{name="orders"}', value: 1}]
 
   - name: one of three voters is away, a certificate ends in a day, and a volume is nearly full
     interval: 1m
