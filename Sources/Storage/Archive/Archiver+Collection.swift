@@ -25,7 +25,7 @@ extension Archiver {
   /// the calendar may be a clock that has jumped ahead.
   package func keepsOverdueRecords(by ages: Ages) -> Bool {
     guard let schedule = limits.erasure else { return false }
-    return state.withLock { $0.erasure.isOverdue($0.index.bases, by: schedule, ages: ages) }
+    return state.withLock { $0.erasure.isOverdue($0.index.bases, reach: $0.index.reach, by: schedule, ages: ages) }
   }
 
   /// The cluster's other folders that may hold records whose deadline has passed. Nothing is deleted there without proof.

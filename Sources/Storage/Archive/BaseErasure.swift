@@ -24,13 +24,19 @@ struct BaseErasure {
   }
 
   /// Whether an outdated base may have a record that was removed longer ago than the deadline, by the calendar.
-  func isOverdue(_ bases: [ArchiveIndex.Base], by schedule: ErasureSchedule, ages: Ages) -> Bool {
+  ///
+  /// - Parameter reach: returns the newest moment that can be restored from a base.
+  func isOverdue(
+    _ bases: [ArchiveIndex.Base], reach: (ArchiveIndex.Base) -> Timestamp?, by schedule: ErasureSchedule, ages: Ages
+  ) -> Bool {
     if erasedBefore.contains(where: { $0.key != current && ages.calendarAge(of: $0.value) > schedule.deadline }) {
       return true
     }
-    // For a base that an earlier leader has replaced, only its successor tells a time.
+    // For a base that an earlier leader has replaced, only its successor tells a time, or the outage that has delayed it.
     return zip(bases, bases.dropFirst()).contains { base, next in
-      erasedBefore[base.name] == nil && ages.calendarAge(of: next.time) + schedule.usualBaseDelay > schedule.deadline
+      guard erasedBefore[base.name] == nil else { return false }
+      let outdatedAt = min(next.time, reach(base) ?? next.time)
+      return ages.calendarAge(of: outdatedAt) + schedule.usualBaseDelay > schedule.deadline
     }
   }
 }
