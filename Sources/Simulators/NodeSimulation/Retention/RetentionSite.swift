@@ -69,6 +69,7 @@ final class RetentionSite {
   /// Draws the settings with which nodes start from now on.
   func drawRules(_ dice: inout Dice) -> RetentionModel.ClusterRules {
     var rules = RetentionModel.ClusterRules(segmentBytes: cluster.settings.log.maximumStoreBytes)
+    rules.hasOddVoter = cluster.settings.hasOddSettings
     if dice.chance(perMille: 500) { rules.age = dice.pick([.days(1), .days(7), .days(7), .days(30)]) }
     if dice.chance(perMille: 150) { rules.bytes = dice.pick([8000, 30_000]) }
     if dice.chance(perMille: 300) { rules.erasureMargin = .days(dice.within(3...20)) }

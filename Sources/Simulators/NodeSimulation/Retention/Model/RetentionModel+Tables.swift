@@ -8,6 +8,11 @@ extension RetentionModel {
 
   private var undeleteWindow: Duration { min(Self.longestUndeleteWindow, rules.erasureMargin / Self.undeleteShare) }
 
+  /// The longest window among the voters applies, once the leader has heard from that voter.
+  private var safestUndeleteWindow: Duration {
+    rules.hasOddVoter ? min(Self.longestUndeleteWindow, erasureDeadline / Self.undeleteShare) : undeleteWindow
+  }
+
   private var erasureDeadline: Duration { rules.erasureMargin + (rules.archiveRetention ?? .zero) }
 
   mutating func setState(of topic: Int, to state: ModelTopic.State) {
@@ -73,7 +78,7 @@ extension RetentionModel {
   func fate(ofDeleted topic: ModelTopic) -> Fate {
     Fate(
       grounds: topic.grounds,
-      overdueBy: isOverdue(undeleteWindow, since: topic.changedAt) ? "the time to undelete" : nil)
+      overdueBy: isOverdue(safestUndeleteWindow, since: topic.changedAt) ? "the time to undelete" : nil)
   }
 
   func fate(of group: Group) -> Fate {

@@ -13,6 +13,8 @@ struct RetentionModel {
     var erasureMargin = Duration.days(7)
     var offsetsRetention = Duration.days(7)
     var segmentBytes = 4096
+    /// One voter has next to no retention for the archive, so all of `erase-within` is its margin.
+    var hasOddVoter = false
   }
 
   struct Hold {
