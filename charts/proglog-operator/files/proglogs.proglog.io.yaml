@@ -1298,7 +1298,8 @@ spec:
                             The one host that clients start with. It must lead to port 9094 of the Service in front of
                             all servers. It is published in the status and in users' Secrets, and included in the
                             servers' certificates. If omitted, the address of that Service's load balancer, or else
-                            the list of all brokers.
+                            the list of all brokers. With certificateSecret or spec.tls.mode Secrets it is the list,
+                            because your certificate need not have that address.
                           type: string
                           minLength: 1
                           maxLength: 253
