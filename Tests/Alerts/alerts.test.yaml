@@ -38,9 +38,10 @@ tests:
           - {labels: '{alertname="ProgLogNotReady"}', value: 1}
           - {labels: '{alertname="ProgLogPlanBlocked"}', value: 1}
 
-  - name: without the operator, one cluster has no leader, and another has a server that is cut off
+  - name: beside a log of the operator, one cluster has no leader, and another has a server that is cut off
     interval: 1m
     input_series:
+      - {series: 'proglog_operator_has_leader{namespace="shop",name="log"}', values: 1x10}
       - {series: 'proglog_raft_has_leader{job="orders",instance="a"}', values: 0x10}
       - {series: 'proglog_raft_has_leader{job="orders",instance="b"}', values: 0x10}
       - {series: 'proglog_raft_has_leader{job="audit",instance="c"}', values: 0x10}

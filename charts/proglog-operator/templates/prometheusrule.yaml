@@ -28,7 +28,7 @@ spec:
           expr: |
             proglog_operator_has_leader == 0
             or label_replace(max by (namespace, job) (proglog_raft_has_leader) == 0, "name", "$1", "job", "(?:.*/)?(.*)")
-              unless on () proglog_operator_has_leader
+              unless on (namespace, name) proglog_operator_has_leader
           for: 1m
           labels:
             severity: critical
