@@ -30,7 +30,7 @@ jobs:
           NAMESPACE: ${{ vars.NAMESPACE }}
         run: hack/release "${GITHUB_REF_NAME#v}" "$(mktemp -d)"
       - id: list
-        run: echo "stages=$(hack/release-check --list install package long | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "stages=$(hack/release-check --list images install package upgrade-kind long | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   # A runner for each stage, because GitHub ends a job after six hours.
   test:
