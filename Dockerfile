@@ -24,6 +24,7 @@ RUN --mount=type=cache,id=proglog-build,target=/src/.build,sharing=locked \
   fi \
   && echo "$toolchain" > .build/toolchain \
   && hack/build \
+  && for name in logd logctl proglog-operator; do .build/release/$name --version || exit; done \
   && strip -o /proglog .build/release/proglog
 COPY hack/kube/image hack/kube/image
 RUN hack/kube/image --tag proglog --entrypoint /usr/local/bin/logd \

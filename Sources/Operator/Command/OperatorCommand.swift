@@ -28,8 +28,13 @@ struct OperatorCommand: AsyncParsableCommand {
 
   @OptionGroup var flags: OperatorFlags
 
-  /// ArgumentParser makes the command, so the program cannot pass this as an argument.
-  @TaskLocal fileprivate static var settingsCheck: SettingsCheck?
+  /// Swift 6.3 crashes in optimised code that binds a bare function to a task-local value (swiftlang/swift#88321).
+  fileprivate struct Dependencies {
+    var settingsCheck: SettingsCheck?
+  }
+
+  /// ArgumentParser makes the command, so the program cannot pass these as an argument.
+  @TaskLocal fileprivate static var dependencies = Dependencies()
 
   /// A few series for each ProgLog, and a thousand of those.
   private static var metricLimits: PrometheusRegistry.Limits {
@@ -166,7 +171,8 @@ struct OperatorCommand: AsyncParsableCommand {
     return Controller(
       api: api, namespaces: configuration.namespaces,
       defaults: OperatorDefaults(
-        image: configuration.logdImage, operatorNamespace: configuration.leaseNamespace, settingsCheck: settingsCheck),
+        image: configuration.logdImage, operatorNamespace: configuration.leaseNamespace,
+        settingsCheck: dependencies.settingsCheck),
       installation: election.installation, isElected: election.service != nil, events: events,
       members: LeaderMembers(AdminMemberClient(), leadership: leadership),
       mirrorClient: configuration.servesMirrors && capabilities.current.hasMirrors ? AdminMemberClient() : nil,
@@ -182,5 +188,5 @@ struct OperatorCommand: AsyncParsableCommand {
 /// Where `proglog-operator` begins.
 package func runOperator(settingsCheck: @escaping SettingsCheck) async {
   CrashReport.install(program: "proglog-operator")
-  await OperatorCommand.$settingsCheck.withValue(settingsCheck) { await OperatorCommand.main() }
+  await OperatorCommand.$dependencies.withValue(.init(settingsCheck: settingsCheck)) { await OperatorCommand.main() }
 }
