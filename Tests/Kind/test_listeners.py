@@ -4,8 +4,10 @@ The tests share a ProgLog with volumes of its own on three healthy workers, and 
 """
 
 import base64
+import collections
 import itertools
 import json
+import logging
 import os
 import pathlib
 import re
@@ -25,6 +27,8 @@ SECURE_NODE_PORT = 30072
 INSIDE = dict(name="inside", port=9097, tls=False)
 # An application writes a record, and then waits this long for others.
 TURN_SECONDS = 0.01
+# A failure shows this many of the last lines that an application's clients have logged.
+LOGGED_LINES = 300
 TUTORIAL = pathlib.Path(__file__).parents[2] / "docs/tutorial.md"
 
 
@@ -103,13 +107,27 @@ def addresses(storage_class):
         kubectl("delete", "pvc", *(f"data-{NAME}-{ordinal}" for ordinal in range(3)), "--ignore-not-found")
 
 
+class LastLines(logging.Handler):
+    def __init__(self):
+        super().__init__()
+        self.lines = collections.deque(maxlen=LOGGED_LINES)
+
+    def emit(self, record):
+        # Heartbeats and commits would push out everything else.
+        if not (line := record.getMessage()).startswith(("HEARTBEAT", "OFFSET", "COMMIT", "DUMP")):
+            self.lines.append(f"{record.created:.1f} {line}")
+
+
 class Application(threading.Thread):
     """Writes numbered records and reads in a group, each with one long-lived client, and keeps every failure."""
 
     def __init__(self, prefix, settings):
         super().__init__(daemon=True)
         self.prefix = prefix
-        self.settings = {**settings, "log_level": 0, "error_cb": self.note_error}
+        self.log = LastLines()
+        logger = logging.Logger(prefix)
+        logger.addHandler(self.log)
+        self.settings = {**settings, "debug": "cgrp,consumer", "logger": logger, "error_cb": self.note_error}
         self.acknowledged = set()
         self.consumed = set()
         self.failures = []
@@ -152,10 +170,12 @@ class Application(threading.Thread):
         """Waits until it has written and read more."""
         written = len(self.acknowledged)
         read = len(self.consumed)
-        eventually(
-            f"{self.prefix} writes and reads",
-            lambda: self.failures or len(self.acknowledged) > written and len(self.consumed) > read,
-        )
+        try:
+            eventually(f"{self.prefix} writes", lambda: self.failures or len(self.acknowledged) > written)
+            eventually(f"{self.prefix} reads", lambda: self.failures or len(self.consumed) > read)
+        except AssertionError:
+            print(*self.log.lines.copy(), sep="\n")
+            raise
         assert not self.failures
 
     def stop(self):
