@@ -39,6 +39,12 @@ import Testing
     for cluster in [electing, unlocated] { #expect(cluster.leader == nil && cluster.leaderEpoch == -1) }
   }
 
+  @Test(arguments: [(node: 0, leader: 0, epoch: 3), (node: 1, leader: nil, epoch: -1)] as [(Int, Int32?, Int32)])
+  func `At one address, only the leader names the epoch`(node: Int, leader: Int32?, epoch: Int32) {
+    let cluster = KafkaCluster(status(at: node), addresses: [:]).asOneBroker(at: HostPort(host: "front", port: 1))
+    #expect(cluster.brokers.map(\.id) == [0] && cluster.leader == leader && cluster.leaderEpoch == epoch)
+  }
+
   @Test(arguments: [
     ("fbff0000000000000000000000000001", "-_8AAAAAAAAAAAAAAAAAAQ"),
     ("fbff0000-0000-0000-0000-000000000001", "-_8AAAAAAAAAAAAAAAAAAQ"),

@@ -34,8 +34,7 @@ struct KafkaCluster: Hashable, Sendable {
   let term: Int32
   /// -1 without a leader. librdkafka 2.4 to 2.6 take the first leader that they are told for an epoch, even "none", and ignore any other.
   var leaderEpoch: Int32 { leader == nil && !PlantedNodeFault.epochWithoutLeader.isPlanted ? -1 : term }
-  /// Whether a leader is known, with or without its address.
-  private let isLed: Bool
+  private let ownNodeLeads: Bool
 
   /// - Parameters:
   ///   - addresses: where members listen for Kafka's clients, by their names.
@@ -50,7 +49,7 @@ struct KafkaCluster: Hashable, Sendable {
     // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
     term = Int32(clamping: status.raft.role.term.rawValue)
     let own = status.peer.id.name
-    isLed = status.leader != nil
+    ownNodeLeads = status.leader?.peer == status.peer
     let members: [(name: String, rpcAddress: String)] =
       status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
     let located = Self.locate(
@@ -74,7 +73,7 @@ struct KafkaCluster: Hashable, Sendable {
     }
   }
 
-  /// Returns the cluster as clients see it that reach all members at one address: a single broker, which always leads.
+  /// Returns the cluster as clients see it that reach all members at one address: a single broker, which is the leader.
   /// librdkafka takes several brokers with one address for one, and then waits forever for the leader.
   func asOneBroker(at address: HostPort) -> KafkaCluster {
     var cluster = self
@@ -83,7 +82,9 @@ struct KafkaCluster: Hashable, Sendable {
     cluster.replicas = [Self.onlyBroker]
     cluster.followers = [:]
     cluster.learners = []
-    cluster.leader = isLed ? Self.onlyBroker : nil
+    // A former leader is about to close the connection. If it named the new epoch first, librdkafka 2.16 would ask
+    // where the old one ended while it bootstraps again, which can deadlock its threads.
+    cluster.leader = ownNodeLeads ? Self.onlyBroker : nil
     return cluster
   }
 
