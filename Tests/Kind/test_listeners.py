@@ -171,9 +171,12 @@ class Application(threading.Thread):
         written = len(self.acknowledged)
         read = len(self.consumed)
         try:
-            eventually(f"{self.prefix} writes", lambda: self.failures or len(self.acknowledged) > written)
-            eventually(f"{self.prefix} reads", lambda: self.failures or len(self.consumed) > read)
+            eventually(
+                f"{self.prefix} writes and reads",
+                lambda: self.failures or len(self.acknowledged) > written and len(self.consumed) > read,
+            )
         except AssertionError:
+            print(f"it wrote {len(self.acknowledged) - written} records, and read {len(self.consumed) - read}")
             print(*self.log.lines.copy(), sep="\n")
             raise
         assert not self.failures
