@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import signal
 import subprocess
 import time
 from collections.abc import Mapping, Sequence
@@ -21,6 +22,19 @@ STOP_SECONDS = 20
 # Compilers, Swift's runtime and hack/test-scripts mark causes so, and may print much more after them.
 CAUSE = re.compile(r"\berror: |Precondition failed|\*\*\* |^FAILED ")
 COLOUR = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
+
+_caught_signals: set[int] = set()
+
+
+def catch_interruptions() -> None:
+    """Makes `wait` raise KeyboardInterrupt after a signal. Raised anywhere else, it could lose a step that just began."""
+    # A shell's background job ignores some of these, and its children would too. Tests send them to their programs.
+    numbers = [signal.SIGINT, signal.SIGQUIT, signal.SIGTERM]
+    # The terminal's signals do not reach the steps. Under nohup, the run outlives its terminal.
+    if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
+        numbers.append(signal.SIGHUP)
+    for number in numbers:
+        signal.signal(number, lambda caught, _: _caught_signals.add(caught))
 
 
 class Tail:
@@ -53,8 +67,9 @@ class Step:
         self._began = time.monotonic()
         # The output goes to a file and not a pipe, because a daemon that inherited a pipe would keep it open.
         with self.log.open("wb") as log:
+            environment = {**os.environ, **(variables or {})}
             self._process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={**os.environ, **(variables or {})}
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, process_group=0
             )
 
     @property
@@ -76,16 +91,26 @@ class Step:
     def stop(self) -> None:
         if not self.is_running:
             return
-        self._process.terminate()
-        try:
-            self._process.wait(STOP_SECONDS)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
+        # A script does not pass a signal on to the command that it waits for, so the whole process group gets it.
+        deadline = time.monotonic() + STOP_SECONDS
+        self._signal_group(signal.SIGTERM)
+        while self._signal_group(0) and time.monotonic() < deadline:
+            time.sleep(POLL_SECONDS)
+            self._process.poll()
+        self._signal_group(signal.SIGKILL)
+        self._process.wait()
         self._fail(Failure("it was interrupted", self.progress()))
 
     def progress(self) -> str:
         return COLOUR.sub("", self._last_line)[:PROGRESS_CHARACTERS]
+
+    def _signal_group(self, number: int) -> bool:
+        """Returns whether the group still has a process."""
+        try:
+            os.killpg(self._process.pid, number)
+        except ProcessLookupError:
+            return False
+        return True
 
     def _follow(self, lines: list[str]) -> None:
         self._last_line = next(filter(None, reversed(lines)), self._last_line)
@@ -194,5 +219,8 @@ def wait(awaited: Sequence[Step], others: Sequence[Step] = ()) -> None:
                 elapsed = report.duration(step.report.seconds)
                 print(f"...    {step.report.name:12} {elapsed:>6} {step.progress()}", flush=True)
         time.sleep(POLL_SECONDS)
+        if _caught_signals:
+            _caught_signals.clear()
+            raise KeyboardInterrupt
         for step in dict.fromkeys([*running, *others]):
             step.poll()

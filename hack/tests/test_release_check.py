@@ -89,6 +89,20 @@ def test_an_interrupted_stage_loses_its_earlier_pass():
     assert "simulate-log" not in stages_that_are("ok", output)
 
 
+@pytest.mark.parametrize("name", ["INT", "TERM", "HUP"])
+def test_an_interrupted_run_waits_for_what_its_stage_has_started(name):
+    # The outer script ends at once, and the inner one needs time to clean up.
+    script("sandbox", f"trap 'sleep 0.3; touch cleaned; exit' TERM; kill -{name} $1; sleep 10")
+    script("hack/test-kind", "./sandbox $PPID; true")
+    assert "interrupted" in run("env", "--default-signal=HUP", "hack/release-check", "kind", passes=False)
+    assert Path("cleaned").exists()
+
+
+def test_a_run_under_nohup_outlives_its_terminal():
+    script("hack/test-kind", "kill -HUP $PPID")
+    assert "kind" in stages_that_are("ok", run("nohup", "hack/release-check", "kind"))
+
+
 def test_long_stages_run_only_when_asked_for():
     run("make", "release-check")
     assert "--all" not in read("calls")
