@@ -10,7 +10,7 @@ from pathlib import Path
 from runner import parts, report
 from runner.parts import Part, Schedule
 from runner.results import Failure
-from runner.steps import FAILURE_LINES, PytestStep, Step, SwiftStep, wait
+from runner.steps import FAILURE_LINES, LOW_PRIORITY, PytestStep, Step, SwiftStep, wait
 
 PYTEST = [".venv/bin/python", "-B", "-m", "pytest"]
 # pytest ends with this status if it finds no test.
@@ -124,7 +124,7 @@ class Run:
                 break
             if part.schedule is Schedule.BACKGROUND:
                 has_foreground = any(other.schedule is not Schedule.BACKGROUND for other in chosen[position:])
-                step = self._add(self._start(part, ["hack/low-priority"] if has_foreground else []))
+                step = self._add(self._start(part, [LOW_PRIORITY] if has_foreground else []))
                 step.report.note = "in the background" if has_foreground else ""
                 continue
             foreground.append(self._add(self._start(part, [])))

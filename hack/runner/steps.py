@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -12,6 +13,7 @@ from pathlib import Path
 from runner import report
 from runner.results import Failure, Outcome, SwiftEvents, read_junit
 
+LOW_PRIORITY = "hack/low-priority"
 POLL_SECONDS = 0.1
 PROGRESS_SECONDS = 60
 PROGRESS_CHARACTERS = 100
@@ -34,7 +36,15 @@ def catch_interruptions() -> None:
     if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
         numbers.append(signal.SIGHUP)
     for number in numbers:
-        signal.signal(number, lambda caught, _: _caught_signals.add(caught))
+        signal.signal(number, _note_signal)
+
+
+def _note_signal(number: int, _frame: object) -> None:
+    _caught_signals.add(number)
+    # Printing to a closed terminal would raise an error before all steps are stopped.
+    if number == signal.SIGHUP:
+        with Path(os.devnull).open("w") as nowhere:
+            os.dup2(nowhere.fileno(), sys.stdout.fileno())
 
 
 class Tail:
@@ -68,8 +78,10 @@ class Step:
         # The output goes to a file and not a pipe, because a daemon that inherited a pipe would keep it open.
         with self.log.open("wb") as log:
             environment = {**os.environ, **(variables or {})}
+            # That script starts its own group. If it led one already, setsid(1) would fork, and its child would escape.
+            group = None if command[0] == LOW_PRIORITY else 0
             self._process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, process_group=0
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, process_group=group
             )
 
     @property
@@ -98,6 +110,7 @@ class Step:
             time.sleep(POLL_SECONDS)
             self._process.poll()
         self._signal_group(signal.SIGKILL)
+        self._process.kill()
         self._process.wait()
         self._fail(Failure("it was interrupted", self.progress()))
 

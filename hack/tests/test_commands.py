@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -175,6 +176,20 @@ def test_an_interrupted_run_stops_its_tests_and_its_kubernetes():
     assert process.wait() == 1
     assert "hack/kube/down" in read("calls")
     assert not Path("/proc", read(".build/reports/pods/pods.log").split()[1]).exists()
+
+
+def test_a_closed_terminal_stops_all_tests_even_those_in_the_background():
+    shutil.copy(ROOT / "hack/low-priority", "hack")
+    declare("RaftTests.A/fails", "RaftTests.A/waits", "KubernetesTests.A/fails", "KubernetesTests.A/waits")
+    process = start("env", "--default-signal=HUP", "hack/test", "simulations", "pods")
+    for _ in range(2):
+        assert any("1 == 2" in line for line in process.stdout)
+    process.stdout.close()
+    process.send_signal(signal.SIGHUP)
+    assert process.wait() == 1
+    assert "hack/kube/down" in read("calls")
+    for part in ("simulations", "pods"):
+        assert not Path("/proc", read(f".build/reports/simulations+pods/{part}.log").split()[1]).exists()
 
 
 @pytest.mark.parametrize("broken", ["nothing", "basic", "system", "lint"])
