@@ -102,7 +102,8 @@ extension KafkaHandlers {
 
   func reportSendingAway(_ address: SocketAddress?) {
     guard broker.cluster.nodeStatus.configuration != nil, leaderWatch.value.contact != .led else {
-      return report("this node does not know its cluster's members, addresses or topics yet", "starting", address)
+      return report(
+        "this node is starting, or the leader has just changed, so clients must ask again", "starting", address)
     }
     report(
       "this node cannot reach a quorum, so clients must use another member: see 'logctl cluster status'", "no_quorum",
