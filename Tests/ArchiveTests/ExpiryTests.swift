@@ -10,22 +10,22 @@ import Testing
 @Suite struct ExpiryTests {
   private static let hour = Duration.seconds(3600)
 
-  /// A record is dropped on day 1, and a new base follows on day 2. The deadline is 14 days. In the last row, an outage
-  /// of the store has ended the first base's entries on day -3.
+  /// A record is dropped on day 1, and a new base follows on day 2. The deadline is 14 days. In the last rows, an outage
+  /// of the store has ended the first base's entries on day -3, or right after that base on day -6.
   @Test(arguments: [
     (isNewLeader: false, reach: 9, day: 14), (isNewLeader: true, reach: 9, day: 11),
-    (isNewLeader: true, reach: -3, day: 6),
+    (isNewLeader: true, reach: -3, day: 6), (isNewLeader: true, reach: nil, day: 3),
   ])
   func `An outdated base is overdue by the calendar, and sooner if its leader is gone`(
-    row: (isNewLeader: Bool, reach: Int64, day: Int64)
+    row: (isNewLeader: Bool, reach: Int64?, day: Int64)
   ) {
     func day(_ number: Int64) -> Timestamp { Timestamp(milliseconds: (100 + number) * 86_400_000) }
     let schedule = ErasureSchedule(within: nil, archiveRetention: Self.hour * 24 * 7)
-    let bases = [-50, 2].map {
+    let bases = [-6, 2].map {
       ArchiveIndex.Base(entries: LogIndex(1)..<LogIndex(2), generation: LogIndex(0), time: day($0))
     }
     var erasure = BaseErasure()
-    for (isCurrent, erased) in [(true, -50), (true, 0), (false, 2)] as [(Bool, Int64)] where !row.isNewLeader {
+    for (isCurrent, erased) in [(true, -6), (true, 0), (false, 2)] as [(Bool, Int64)] where !row.isNewLeader {
       erasure.note(newest: bases[0], isCurrent: isCurrent, erasedBefore: day(erased))
     }
     erasure.note(newest: bases[1], isCurrent: true, erasedBefore: day(2))
@@ -35,7 +35,7 @@ import Testing
       history.run(until: day(2))
       history.step(to: day(number), hold: nil)
       let ages = Ages(history, now: day(number), quorum: QuorumTime(ofOnlyVoter: day(number)))
-      return erasure.isOverdue(bases, reach: { _ in day(row.reach) }, by: schedule, ages: ages)
+      return erasure.isOverdue(bases, reach: { _ in row.reach.map(day) }, by: schedule, ages: ages)
     }
     #expect(!isOverdue(on: row.day, with: bases) && isOverdue(on: row.day + 1, with: bases))
     erasure.keep(only: [bases[1]])

@@ -25,7 +25,7 @@ struct BaseErasure {
 
   /// Whether an outdated base may have a record that was removed longer ago than the deadline, by the calendar.
   ///
-  /// - Parameter reach: returns the newest moment that can be restored from a base.
+  /// - Parameter reach: returns the newest moment that can be restored from a base, or nil if an outage has left none.
   func isOverdue(
     _ bases: [ArchiveIndex.Base], reach: (ArchiveIndex.Base) -> Timestamp?, by schedule: ErasureSchedule, ages: Ages
   ) -> Bool {
@@ -35,7 +35,7 @@ struct BaseErasure {
     // For a base that an earlier leader has replaced, only its successor tells a time, or the outage that has delayed it.
     return zip(bases, bases.dropFirst()).contains { base, next in
       guard erasedBefore[base.name] == nil else { return false }
-      let outdatedAt = min(next.time, reach(base) ?? next.time)
+      let outdatedAt = min(next.time, reach(base) ?? base.time)
       return ages.calendarAge(of: outdatedAt) + schedule.usualBaseDelay > schedule.deadline
     }
   }
