@@ -139,7 +139,7 @@ extension ReplicationTests {
         try await eventually("it refuses") { () -> Void? in
           let listed = try await run("/usr/bin/kcat", ["-b", stranger.host, "-L", "-m", "1"])
           #expect(listed.status != 0)
-          return stranger.log.contains("does not know its cluster's members") ? () : nil
+          return stranger.log.contains("this node is starting") ? () : nil
         }
       }
     }
