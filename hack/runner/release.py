@@ -12,9 +12,11 @@ from runner import report
 from runner.parts import PROCESSORS
 from runner.run import output
 from runner.stages import Stage
-from runner.steps import Step, wait
+from runner.steps import STOP_SECONDS, Step, wait
 
 FOLDER = Path(".build/release-check")
+# A stage may be hack/test, which first stops its own steps and then Kubernetes.
+STAGE_STOP_SECONDS = 3 * STOP_SECONDS
 
 
 @dataclass(frozen=True)
@@ -107,8 +109,8 @@ class ReleaseCheck:
                 steps.append(Step(stage.name, FOLDER, stage.command, variables))
             wait(steps)
         finally:
+            Step.stop_all(steps, STAGE_STOP_SECONDS)
             for stage, step in zip(batch, steps, strict=False):
-                step.stop()
                 self._store(stage, step)
 
     def _store(self, stage: Stage, step: Step) -> None:

@@ -60,9 +60,10 @@ class Run:
         except (Abort, subprocess.CalledProcessError, KeyboardInterrupt) as error:
             self._record("run", [Failure(str(error) or "it was interrupted", "")])
         finally:
-            for step in self._steps:
-                step.stop()
-            self._stop_cluster()
+            try:
+                Step.stop_all(self._steps)
+            finally:
+                self._stop_cluster()
         if os.environ.get("STRICT_SKIPS"):
             self._record("skips", report.unlisted_skips(self._reports, Path("hack/allowed-skips.txt").read_text()))
         return self._summarize()

@@ -5,7 +5,6 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -36,15 +35,7 @@ def catch_interruptions() -> None:
     if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
         numbers.append(signal.SIGHUP)
     for number in numbers:
-        signal.signal(number, _note_signal)
-
-
-def _note_signal(number: int, _frame: object) -> None:
-    _caught_signals.add(number)
-    # Printing to a closed terminal would raise an error before all steps are stopped.
-    if number == signal.SIGHUP:
-        with Path(os.devnull).open("w") as nowhere:
-            os.dup2(nowhere.fileno(), sys.stdout.fileno())
+        signal.signal(number, lambda caught, _: _caught_signals.add(caught))
 
 
 class Tail:
@@ -100,19 +91,23 @@ class Step:
             self._conclude(self._process.returncode)
             print(report.row(self.report), flush=True)
 
-    def stop(self) -> None:
-        if not self.is_running:
-            return
+    @staticmethod
+    def stop_all(steps: Sequence["Step"], seconds: float = STOP_SECONDS) -> None:
+        """Prints only after all have ended, because printing fails if the terminal or the pipe has closed."""
+        running = [step for step in steps if step.is_running]
+        deadline = time.monotonic() + seconds
         # A script does not pass a signal on to the command that it waits for, so the whole process group gets it.
-        deadline = time.monotonic() + STOP_SECONDS
-        self._signal_group(signal.SIGTERM)
-        while self._signal_group(0) and time.monotonic() < deadline:
-            time.sleep(POLL_SECONDS)
-            self._process.poll()
-        self._signal_group(signal.SIGKILL)
-        self._process.kill()
-        self._process.wait()
-        self._fail(Failure("it was interrupted", self.progress()))
+        for step in running:
+            step._signal_group(signal.SIGTERM)
+        for step in running:
+            while step._signal_group(0) and time.monotonic() < deadline:
+                time.sleep(POLL_SECONDS)
+                step._process.poll()
+            step._signal_group(signal.SIGKILL)
+            step._process.kill()
+            step._process.wait()
+        for step in running:
+            step._fail(Failure("it was interrupted", step.progress()))
 
     def progress(self) -> str:
         return COLOUR.sub("", self._last_line)[:PROGRESS_CHARACTERS]

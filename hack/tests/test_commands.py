@@ -178,18 +178,25 @@ def test_an_interrupted_run_stops_its_tests_and_its_kubernetes():
     assert not Path("/proc", read(".build/reports/pods/pods.log").split()[1]).exists()
 
 
-def test_a_closed_terminal_stops_all_tests_even_those_in_the_background():
+@pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGINT])
+def test_a_run_whose_output_is_closed_stops_all_tests_even_those_in_the_background(number):
     shutil.copy(ROOT / "hack/low-priority", "hack")
     declare("RaftTests.A/fails", "RaftTests.A/waits", "KubernetesTests.A/fails", "KubernetesTests.A/waits")
     process = start("env", "--default-signal=HUP", "hack/test", "simulations", "pods")
     for _ in range(2):
         assert any("1 == 2" in line for line in process.stdout)
     process.stdout.close()
-    process.send_signal(signal.SIGHUP)
-    assert process.wait() == 1
+    process.send_signal(number)
+    assert process.wait() != 0
     assert "hack/kube/down" in read("calls")
     for part in ("simulations", "pods"):
         assert not Path("/proc", read(f".build/reports/simulations+pods/{part}.log").split()[1]).exists()
+
+
+def test_a_logged_command_ends_with_its_terminal():
+    script("build", "echo $$ >pid; kill -HUP $PPID; exec sleep 60")
+    assert "interrupted" in run("env", "--default-signal=HUP", "hack/logged", "build", "./build", passes=False)
+    assert not Path("/proc", read("pid").strip()).exists()
 
 
 @pytest.mark.parametrize("broken", ["nothing", "basic", "system", "lint"])

@@ -94,7 +94,7 @@ def test_an_interrupted_run_waits_for_what_its_stage_has_started(name):
     # The outer script ends at once, and the inner one needs time to clean up.
     script("sandbox", f"trap 'sleep 0.3; touch cleaned; exit' TERM; kill -{name} $1; sleep 10")
     script("hack/test-kind", "./sandbox $PPID; true")
-    run("env", "--default-signal=HUP", "hack/release-check", "kind", passes=False)
+    assert "interrupted" in run("env", "--default-signal=HUP", "hack/release-check", "kind", passes=False)
     assert Path("cleaned").exists()
 
 
