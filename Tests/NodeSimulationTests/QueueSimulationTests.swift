@@ -57,6 +57,10 @@ struct QueueSimulationTests {
     _ = try World.run(RunPlan(seed: 6_574_799_670_881, runsQueue: true))
   }
 
+  @Test func `A lock that expires on a full disk may be renewed under the next leader`() throws {
+    _ = try World.run(RunPlan(seed: 261_182_136_221_470, runsQueue: true))
+  }
+
   @Test func `No invariant is broken by seeds that have never run`() throws {
     let first = UInt64.random(in: SeedSupply.freshSeeds)
     for seed in first..<first + (TestLength.isFull ? 500 : 4) {

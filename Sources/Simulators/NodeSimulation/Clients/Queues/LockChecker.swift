@@ -43,16 +43,16 @@ struct LockChecker {
 
   // MARK: The ends of a lock
 
-  /// The earliest time at which the lock ends without a verdict.
-  private func earliestLapse(of delivery: SeenDelivery) -> NIODeadline {
-    let renewal = delivery.verdicts.last { $0.kind == .renew && $0.outcome == .done }
+  /// The earliest time at which the lock ends without a verdict, by the renewals that were sent before `time`.
+  private func earliestLapse(of delivery: SeenDelivery, at time: NIODeadline = .distantFuture) -> NIODeadline {
+    let renewal = delivery.verdicts.last { $0.kind == .renew && $0.outcome == .done && $0.span.sentAt < time }
     return min(
       (renewal?.span ?? delivery.span).sentAt + plan.lockDuration, delivery.session?.knownUntil ?? .distantFuture)
   }
 
-  private func earliestEnd(of delivery: SeenDelivery) -> NIODeadline {
+  private func earliestEnd(of delivery: SeenDelivery, at time: NIODeadline = .distantFuture) -> NIODeadline {
     let verdict = delivery.verdicts.first { $0.kind != .renew && $0.mayBeDone }
-    return min(earliestLapse(of: delivery), verdict?.span.sentAt ?? .distantFuture)
+    return min(earliestLapse(of: delivery, at: time), verdict?.span.sentAt ?? .distantFuture)
   }
 
   /// Whether the lock had certainly ended when the verdict was sent.
@@ -126,8 +126,10 @@ struct LockChecker {
         return world.cover("queue: a receipt is refused while its topic is deleted")
       }
       let isSameTerm = verdict.span.sharesTerm(with: delivery.span)
+      // A later renewal proves nothing: the next leader inherits an expired lock if the log does not have its end.
+      let time = verdict.span.answeredAt
       reporter.require(
-        !isSameTerm && !delivery.outlastsLeader || verdict.span.answeredAt >= earliestEnd(of: delivery), .oneWorker,
+        !isSameTerm && !delivery.outlastsLeader || time >= earliestEnd(of: delivery, at: time), .oneWorker,
         "the lock of \(delivery) ended before its time, its session and its term")
       world.cover(isSameTerm ? "queue: a late verdict is refused" : "queue: a verdict of another term is refused")
     case .unknown: world.cover("queue: a verdict has an unknown outcome")
