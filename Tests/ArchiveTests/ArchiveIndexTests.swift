@@ -84,6 +84,44 @@ import Testing
     #expect(throws: ArchiveError.self) { try index.backup(at: time(115)) }
   }
 
+  @Test(
+    arguments: [
+      // No step is a minute long, but together they are.
+      (pieces: [200, 160, 120, 125, 130], period: 120...130, wanted: 123, end: 9),
+      // A large step ends after the time, and a small one before it.
+      (pieces: [200, 9000, 230, 190, 195], period: 190...195, wanted: 190, end: 9),
+    ] as [(pieces: [Int64], period: ClosedRange<Int64>, wanted: Int64, end: UInt64)])
+  func `A listed moment is restored after a clock was set back in several steps`(
+    pieces: [Int64], period: ClosedRange<Int64>, wanted: Int64, end: UInt64
+  ) throws {
+    let index = index(
+      bases: [(1..<3, 200)],
+      pieces: zip(UInt64(0)..., pieces).map { slot, second in (max(1, 2 * slot)..<2 * slot + 3, second) })
+    #expect(index.periods == [time(period.lowerBound)...time(period.upperBound)])
+    #expect(try index.backup(at: time(wanted)).end == LogIndex(end))
+    #expect(throws: ArchiveError.self) { try index.backup(at: time(period.lowerBound - 1)) }
+  }
+
+  @Test func `A time that both passages show exactly means the later one`() throws {
+    let index = index(bases: [(1..<4, 400)], pieces: [(1..<3, 200), (2..<4, 400), (3..<5, 200)])
+    #expect(try index.backup(at: time(200)).end == LogIndex(5))
+  }
+
+  @Test func `The period of a base whose clock was ahead depends only on the pieces that it reaches`() {
+    let beyondGap = index(bases: [(1..<3, 9000)], pieces: [(1..<3, 9000), (2..<5, 200), (7..<9, 100)])
+    #expect(beyondGap.periods == [time(200)...time(200)])
+    let idle = index(bases: [(1..<5, 9000)], pieces: [(1..<4, 9000), (3..<5, 100)])
+    #expect(idle.periods == [time(100)...time(100)])
+  }
+
+  @Test func `A piece of a clock that was behind is read if no other has its first entries`() throws {
+    let index = index(bases: [(3..<4, 1000)], pieces: [(3..<7, 900), (4..<6, 1100), (4..<7, 9000)])
+    let backup = try index.backup(at: time(1050))
+    #expect(backup.end == LogIndex(6))
+    let route = PieceChain(backup, to: time(1050)).route(through: backup.pieces)
+    #expect(route.map(\.entries) == [LogIndex(3)..<LogIndex(7)])
+  }
+
   /// An idle cluster's pieces are far apart, so the clock seems to leap over 5000 at the end of each of these archives.
   @Test(
     arguments: [

@@ -232,7 +232,8 @@ package struct ArchiveIndex: Sendable {
   private func period(of base: Base) -> ClosedRange<Timestamp>? {
     guard let until = reach(of: base) else { return nil }
     if base.time <= until { return base.time...until }
-    let later = pieces.lazy.filter { $0.entries.upperBound > base.entries.upperBound && $0.until <= until }
+    let end = gap(from: base.entries.lowerBound).lowerBound
+    let later = chain(from: base.entries.upperBound, to: end).filter { $0.until <= until }
     return later.min { $0.precedes($1) }.map { $0.until...until }
   }
 
@@ -240,19 +241,23 @@ package struct ArchiveIndex: Sendable {
   package func backup(at time: Timestamp?) throws(ArchiveError) -> Backup {
     if let wanted = time ?? latestTime {
       let cut = time.flatMap { TimeCut(at: $0, in: pieces, bases: bases) }
-      for base in bases.reversed() where time == nil || base.time <= wanted || cut?.follows(base) == true {
-        guard let until = reach(of: base),
-          time == nil ? until == wanted : until >= wanted || cut?.precedesSetBack == true
-        else { continue }
+      for base in bases.reversed() {
+        guard let until = reach(of: base) else { continue }
         var end = gap(from: base.entries.lowerBound).lowerBound
-        var chain = chain(from: base.entries.lowerBound, to: end)
         if let cut, cut.note != nil {
           // The times of this base and its pieces may be the other clock's.
-          guard (base.entries.upperBound...end).contains(cut.end) else { continue }
+          guard base.time <= wanted || cut.follows(base), until >= wanted || cut.precedesSetBack,
+            (base.entries.upperBound...end).contains(cut.end)
+          else { continue }
+        } else {
+          guard time == nil ? until == wanted : period(of: base)?.contains(wanted) == true else { continue }
         }
-        if let enough = cut?.note == nil ? time.flatMap({ TimeCut(at: $0, in: chain, bases: [base]) }) : cut {
+        var chain = chain(from: base.entries.lowerBound, to: end)
+        // If the base's clock was ahead, an earlier passage of the time may lie within the base.
+        let dated = base.time <= wanted ? chain : chain.filter { $0.entries.upperBound >= base.entries.upperBound }
+        if let enough = cut?.note == nil ? time.flatMap({ TimeCut(at: $0, in: dated, bases: [base]) }) : cut {
           end = max(enough.end, base.entries.upperBound)
-          chain.removeAll { $0.entries.lowerBound >= end || $0.entries.upperBound > end && $0.until < wanted }
+          chain.removeAll { $0.entries.lowerBound >= end }
         }
         return Backup(base: base, pieces: chain, until: time ?? until, end: end, note: cut?.note)
       }

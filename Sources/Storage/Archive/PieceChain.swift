@@ -17,7 +17,10 @@ struct PieceChain {
   /// - Parameter time: nil: all entries.
   init(_ backup: ArchiveIndex.Backup, to time: Timestamp?) {
     (next, end, until) = (backup.base.entries.lowerBound, backup.end, backup.until)
-    let earlier = backup.pieces.filter { piece in time.map { piece.until.believable < $0 } ?? true }
+    // A piece that goes beyond the end may have its time from a clock that was set back later.
+    let earlier = backup.pieces.filter { piece in
+      time.map { piece.entries.upperBound <= backup.end && piece.until.believable < $0 } ?? true
+    }
     certainEnd = earlier.map(\.entries.upperBound).reduce(backup.base.entries.upperBound, max)
   }
 

@@ -47,7 +47,7 @@ struct TimeCut {
 
   /// Whether a base has nothing from after the time. Its own time does not tell if its clock was later set back.
   func follows(_ base: ArchiveIndex.Base) -> Bool {
-    note != nil && certainEnd.map { base.entries.upperBound <= $0 } == true
+    certainEnd.map { base.entries.upperBound <= $0 } == true
   }
 
   private static func certainEnd(at time: Timestamp, in pieces: ArraySlice<Piece>) -> LogIndex? {
