@@ -79,9 +79,11 @@ package struct GossipSimulation {
 
   /// Everything planned, and then until all agree.
   package mutating func run() throws(GossipFailure) -> GossipMeasures {
-    let healed = VirtualTime.zero + .milliseconds(plan.faultsEndMilliseconds)
-    try advance(to: healed)
+    try advance(to: .zero + .milliseconds(plan.faultsEndMilliseconds))
     heal()
+    // The restart after a crash or a leave may be planned for later than that.
+    let healed = max(now, .zero + .milliseconds(plan.faults.map(\.milliseconds).max() ?? 0))
+    try advance(to: healed)
     let end = healed + .milliseconds(plan.settleMilliseconds)
     while disagreement() != nil {
       guard now < end else { throw failure(.convergence, disagreement() ?? "") }

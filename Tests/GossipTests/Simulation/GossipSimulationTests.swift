@@ -13,6 +13,14 @@ struct GossipSimulationTests {
     }
   }
 
+  /// In this seed, a peer lists the restarted node as leaving for longer than the quiet period.
+  @Test("the time to agree begins after the last restart")
+  func lateRestart() throws {
+    let plan = GossipPlan(seed: 65_177_867_775_770, maximumNodes: 16)
+    try #require(plan.faults.contains { $0.milliseconds > plan.faultsEndMilliseconds })
+    #expect(try #require(GossipSimulation.run(plan).convergence) > 0)
+  }
+
   @Test("a seed is replayed exactly")
   func replay() throws {
     let fingerprints = try (0..<2).map { _ in
