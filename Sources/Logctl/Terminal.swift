@@ -20,8 +20,13 @@ struct SystemError: Error, CustomStringConvertible {
 
 /// Standard output and standard error.
 enum Terminal {
+  /// Swift 6.3 crashes in optimised code that binds a bare function to a task-local value (swiftlang/swift#88321).
+  struct Capture {
+    let write: @Sendable ([UInt8]) -> Void
+  }
+
   /// Takes the place of both streams, for a test that runs a command in its own process.
-  @TaskLocal static var capture: (@Sendable ([UInt8]) -> Void)?
+  @TaskLocal static var capture: Capture?
 
   static func isTerminal(_ descriptor: Int32) -> Bool { isatty(descriptor) == 1 }
 
@@ -39,7 +44,7 @@ enum Terminal {
 
   /// - Throws: ``OutputClosed`` or ``SystemError``.
   static func write(_ bytes: [UInt8], to descriptor: Int32) throws {
-    if let capture { return capture(bytes) }
+    if let capture { return capture.write(bytes) }
     var written = 0
     while written < bytes.count {
       let count = bytes.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress! + written, $0.count - written) }

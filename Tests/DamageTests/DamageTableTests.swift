@@ -66,7 +66,7 @@ struct DamageTableTests {
   @Test func `A restore that has not finished fails the verification`() throws {
     let directory = try TemporaryDirectory()
     try Log(directory: directory.path).close()
-    let discard: @Sendable ([UInt8]) -> Void = { _ in }
+    let discard = Terminal.Capture { _ in }
     try Terminal.$capture.withValue(discard) {
       let command = try LogVerifyCommand.parse([directory.path])
       try command.verify(directory.path)

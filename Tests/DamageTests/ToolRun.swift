@@ -13,7 +13,7 @@ struct ToolRun {
   /// - Parameter words: those after `logctl log`, without the directory.
   init(_ words: [String], on directory: inout DataDirectory) {
     let sink = Sink()
-    let collect: @Sendable ([UInt8]) -> Void = { bytes in sink.bytes.withLock { $0 += bytes } }
+    let collect = Terminal.Capture { bytes in sink.bytes.withLock { $0 += bytes } }
     succeeded = directory.change { disk in
       LogCommand.$fileSystem.withValue(disk) {
         Terminal.$capture.withValue(collect) {
