@@ -1,3 +1,4 @@
+import Archive
 import Broker
 import CommitLog
 import LogFormat
@@ -81,6 +82,29 @@ extension RetentionSimulationTests {
   /// In this seed, the archive begins 30 days ahead, and the moment follows a correction of 30 days.
   @Test func `A moment can be restored from an archive that begins with a clock that was ahead`() throws {
     #expect(throws: Never.self) { try RetentionRun.run(seed: 190_865_056_807_290) }
+  }
+
+  /// In this seed, a base is written 30 days ahead, and the clocks reach its time before it has expired.
+  @Test func `A base whose time the clocks show again keeps no later backup`() throws {
+    #expect(throws: Never.self) { try RetentionRun.run(seed: 191_661_372_001_935) }
+  }
+
+  @Test func `A step back that a full disk keeps out of the log makes no backup expire`() throws {
+    try script { run in
+      _ = try run.fillTopic()
+      try run.wait(.days(9))
+      try run.noteBackup()
+      let base = try #require(run.archiveIndex?.bases.last)
+      run.site.services.foreignBytes = 7000 << 10
+      run.model.areDisksShort = true
+      try run.wait(.minutes(5))
+      try run.setClocks(error: .days(-8))
+      try run.wait(.minutes(5))
+      try #require(run.archiveIndex?.bases.contains { $0.time < RetentionRun.timestamp(at: .days(2)) } == true)
+      try run.stop(for: .zero, clockError: .zero) { run.site.services.foreignBytes = 0 }
+      try run.wait(.hours(3))
+      #expect(run.archiveIndex?.bases.contains(base) == true && run.model.backups.count == 1)
+    }
   }
 
   @Test func `With the settings that the manual gives, a sleeping machine meets the deadline`() throws {

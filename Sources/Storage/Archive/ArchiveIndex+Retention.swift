@@ -12,14 +12,14 @@ extension ArchiveIndex {
   func garbage(before horizon: Timestamp, oldestFiles: [MergedFile], ages: Ages = .faceValue) -> [String] {
     guard let oldest = bases.first, let start = bases.map(\.entries.lowerBound).min(), restorableUntil != nil
     else { return [] }
-    let firstKept = firstKeptBase(for: horizon, ages: ages)
+    let expired = expiredBases(before: horizon, ages: ages)
     // A base before the first one may just not be listed yet, unless it would be too old anyway.
-    let hasExpired = ages.date(of: oldest.time) <= horizon
+    let hasExpired = !expired.isEmpty
     // A piece that is about to be trimmed stands in for no other.
     var whole = self
     whole.remove(Set(overhanging(before: horizon, ages: ages).map { key($0.piece.name) }))
     let superseded = whole.superseded
-    var names = bases[..<firstKept].map(\.name)
+    var names = replaced(among: expired).map(\.name)
     names += pieces.filter { superseded.contains($0) || (hasExpired && $0.entries.upperBound < start) }.map(\.name)
     guard hasExpired else { return names.map(key) }
     let needed = Set(oldestFiles.map(\.name))
@@ -32,7 +32,7 @@ extension ArchiveIndex {
   /// Pieces that a restore needs and that begin with expired entries, each with the piece that replaces it. Nothing else would ever
   /// delete those entries while the first base stays, as it does on an idle cluster.
   func overhanging(before horizon: Timestamp, ages: Ages) -> [(piece: Piece, trimmed: Piece)] {
-    guard let start = expiredEnd(before: horizon, ages: ages) else { return [] }
+    guard let start = expiredEnd(given: expiredBases(before: horizon, ages: ages)) else { return [] }
     return pieces.prefix { $0.entries.lowerBound < start }.filter { $0.entries.upperBound >= start }.map {
       ($0, Piece(entries: start..<$0.entries.upperBound, until: $0.until))
     }
@@ -40,18 +40,38 @@ extension ArchiveIndex {
 
   /// Whether a base or entries are left that no restore to `horizon` or later needs.
   func hasExpiredObjects(before horizon: Timestamp, ages: Ages) -> Bool {
-    guard let start = expiredEnd(before: horizon, ages: ages) else { return false }
-    return pieces.first.map { $0.entries.lowerBound < start } == true
-      || firstKeptBase(for: horizon, ages: ages) > 0
+    let expired = expiredBases(before: horizon, ages: ages)
+    guard let start = expiredEnd(given: expired) else { return false }
+    return pieces.first.map { $0.entries.lowerBound < start } == true || !replaced(among: expired).isEmpty
   }
 
-  private func firstKeptBase(for horizon: Timestamp, ages: Ages) -> Int {
-    bases.prefix { ages.date(of: $0.time) <= horizon }.lastIndex { reach(of: $0) != nil } ?? 0
+  /// Returns the leading bases that are known to be from `horizon` or before.
+  ///
+  /// A base is at least as old as any later one, even if it looks young because the clocks have shown its time again. But
+  /// the later one may come from a clock that was behind without a trace in the history, so the pieces must confirm its age.
+  private func expiredBases(before horizon: Timestamp, ages: Ages) -> ArraySlice<Base> {
+    func isOld(_ base: Base) -> Bool { ages.date(of: base.time) <= horizon }
+    let leading = bases.prefix(while: isOld)
+    var leaps = ClockLeaps(until: ages.now)
+    var next = pieces.endIndex
+    for position in bases.indices.dropFirst(leading.count).reversed() where isOld(bases[position]) {
+      while next > 0, pieces[next - 1].entries.upperBound > bases[position].entries.upperBound {
+        next -= 1
+        leaps.goBack(to: pieces[next].until)
+      }
+      if leaps.latestDate(of: bases[position].time) <= horizon { return bases[...position] }
+    }
+    return leading
+  }
+
+  /// Returns the bases before the last expired one from which a restore can begin.
+  private func replaced(among expired: ArraySlice<Base>) -> ArraySlice<Base> {
+    expired[..<(expired.lastIndex { reach(of: $0) != nil } ?? 0)]
   }
 
   /// No base needs the entries before this. nil: an earlier base may just not be listed yet.
-  private func expiredEnd(before horizon: Timestamp, ages: Ages) -> LogIndex? {
-    guard let oldest = bases.first, ages.date(of: oldest.time) <= horizon, restorableUntil != nil else { return nil }
+  private func expiredEnd(given expired: ArraySlice<Base>) -> LogIndex? {
+    guard !expired.isEmpty, restorableUntil != nil else { return nil }
     return bases.map(\.entries.lowerBound).min()
   }
 
