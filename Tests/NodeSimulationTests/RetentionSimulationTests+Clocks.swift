@@ -89,6 +89,12 @@ extension RetentionSimulationTests {
     #expect(throws: Never.self) { try RetentionRun.run(seed: 191_661_372_001_935) }
   }
 
+  /// In this seed, the cluster restarts 8 hours behind during a hold.
+  @Test func `A leader that cannot date the last sweep reports a held erasure early`() throws {
+    let coverage = try RetentionRun.run(seed: 116_406_538_772_233).coverage
+    #expect(coverage["exception: \(RetentionException.lastSweepUndated.rawValue)"] != nil)
+  }
+
   @Test func `A step back that a full disk keeps out of the log makes no backup expire`() throws {
     try script { run in
       _ = try run.fillTopic()

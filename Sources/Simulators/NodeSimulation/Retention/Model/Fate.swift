@@ -16,6 +16,8 @@ enum RetentionException: String, CaseIterable {
   case finishedJobInObjectStorage = "a finished job in object storage waits for the records before it"
   /// The start cannot pass a skipped or unfinished job, even if compaction has removed its record.
   case finishedJobAfterCompactedJob = "a finished job waits for an earlier one that compaction has removed"
+  /// Its time is in the future, so the new leader assumes that the next sweep was just about to begin.
+  case lastSweepUndated = "erasure is reported early by a leader that cannot date the last sweep"
   /// The backup must still be restorable from there, and nothing erases it.
   case backupInFormerFolder = "an outage of the store has left a backup from before version 5 in a former folder"
 }

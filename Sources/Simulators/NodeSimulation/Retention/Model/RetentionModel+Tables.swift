@@ -149,11 +149,16 @@ extension RetentionModel {
   }
 
   /// Erasure is promised by the calendar, so the alert counts the time in which machines slept.
-  func observe(erasureProblem problem: String?) throws(RetentionFinding) {
+  mutating func observe(erasureProblem problem: String?) throws(RetentionFinding) {
     if let problem {
       // The shortest deadline is the disks' share of the margin, or the archive's retention.
       let shortest = min(rules.erasureMargin * 3 / 4, rules.archiveRetention ?? rules.erasureMargin)
       guard time.wereClocksOnlyBehind, time.now.trueTime + Self.slack < shortest else { return }
+      // Sweeps are half the margin apart, and the backups need its last quarter.
+      let afterLastSweep = rules.erasureMargin / (rules.archiveRetention == nil ? 2 : 4)
+      if time.hasGoneBack, time.now.leaderChanges > 0, time.now.trueTime + Self.slack >= afterLastSweep {
+        return count(.lastSweepUndated)
+      }
       throw RetentionFinding("erasure is not reported before a deadline", "after \(time.now.trueTime.text): \(problem)")
     }
     guard time.wereClocksAlwaysRight, !isStoreFailing else { return }
