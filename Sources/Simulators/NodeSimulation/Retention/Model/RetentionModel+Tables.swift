@@ -156,7 +156,8 @@ extension RetentionModel {
       guard time.wereClocksOnlyBehind, time.now.trueTime + Self.slack < shortest else { return }
       // Sweeps are half the margin apart, and the backups need its last quarter.
       let afterLastSweep = rules.erasureMargin / (rules.archiveRetention == nil ? 2 : 4)
-      if time.hasGoneBack, time.now.leaderChanges > 0, time.now.trueTime + Self.slack >= afterLastSweep {
+      if let election = time.electionAfterStepBack, time.now.trueTime - election.trueTime + Self.slack >= afterLastSweep
+      {
         return count(.lastSweepUndated)
       }
       throw RetentionFinding("erasure is not reported before a deadline", "after \(time.now.trueTime.text): \(problem)")

@@ -51,6 +51,8 @@ struct Timeline {
   var recordsSteps = true
   private var isErrorUnrecorded = false
   private(set) var hasGoneBack = false
+  /// When the leader first changed after the clocks had gone back.
+  private(set) var electionAfterStepBack: Point?
   private var clockSteps: [Duration] = []
   /// The errors that the clocks have had, each with the points just before and after it began. A sleep is no error.
   private var errors: [(error: Duration, before: Point, after: Point)] = []
@@ -66,7 +68,10 @@ struct Timeline {
     now.runningTime += duration
   }
 
-  mutating func noteNewLeader() { now.leaderChanges += 1 }
+  mutating func noteNewLeader() {
+    now.leaderChanges += 1
+    if hasGoneBack, electionAfterStepBack == nil { electionAfterStepBack = now }
+  }
 
   mutating func sleep(for duration: Duration) {
     now.trueTime += duration
