@@ -12,6 +12,22 @@ struct MirrorResourceTests {
   /// Runs once. The test of the operator's rights waits for it too: nothing else uses those for mirrors.
   static let scenario = Task { try await MirrorResourceTests().mirrorTopic() }
 
+  /// The source is the only open log of these tests, so this check shares it.
+  private func isExposedOnlyWithConsent(_ log: ProgLogResource) async throws {
+    func serviceType() async throws -> String {
+      try await Cluster.kubectl("get", "service", "\(log.name)-0", "-n", log.namespace, "-o", "jsonpath={.spec.type}")
+    }
+    let pods = try await log.pods()
+    #expect(try await log.hasCondition("Open", reason: "InsideOnly").contains("spec.exposeWithoutTLS"))
+    #expect(try await serviceType() == "ClusterIP")
+    for (consent, type) in [("true", "LoadBalancer"), ("null", "ClusterIP")] {
+      try await log.patch(#"{"spec":{"exposeWithoutTLS":\#(consent)}}"#)
+      try await log.converges()
+      #expect(try await serviceType() == type)
+    }
+    #expect(try await log.pods() == pods)
+  }
+
   private func mirrorTopic() async throws {
     try await Cluster.installOperator()
     try await Cluster.withNamespace("mirror") { home in
@@ -24,6 +40,7 @@ struct MirrorResourceTests {
       ])
       try await source.converges()
       try await log.converges()
+      try await isExposedOnlyWithConsent(source)
       try await Cluster.kubectl(
         "apply", "-n", home, "-f", "-",
         input: """

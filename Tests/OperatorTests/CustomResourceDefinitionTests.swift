@@ -84,7 +84,7 @@ import Yams
     "tls.mode": "Disabled", "tls.leafLifetime": "24h", "tls.trustGracePeriod": "1h30m", "tls.secretPrefix": "log",
     "tls.issuerRef.name": "other", "tls.issuerRef.kind": "ClusterIssuer", "tls.issuerRef.group": "example.com",
     "replaceAfter": "15m", "rolloutDeadline": "20m", "readers": 2, "access.allocateLoadBalancerNodePorts": false,
-    "service.allocateLoadBalancerNodePorts": false,
+    "service.allocateLoadBalancerNodePorts": false, "exposeWithoutTLS": true,
     "readerPods.resources.requests": ["cpu": 1], "readerPods.resources.limits": ["memory": "1Gi"],
     "readerPods.nodeSelector": ["zone": "b"], "readerPods.affinity": ["nodeAffinity": [:]],
     "readerPods.tolerations": [["operator": "Exists"]], "readerPods.topologySpreadConstraints": [],

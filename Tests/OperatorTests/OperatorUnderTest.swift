@@ -112,7 +112,10 @@ extension InMemoryCluster {
   func apply(spec: JSONValue, name: String = "log") {
     var spec = spec
     if spec["replicas"] == nil { spec["replicas"] = 1 }
-    if spec["tls"] == nil { spec["tls"] = ["mode": "Disabled"] }
+    if spec["tls"] == nil {
+      spec["tls"] = ["mode": "Disabled"]
+      spec["exposeWithoutTLS"] = true
+    }
     edit(.progLog, name) { $0["spec"] = spec }
   }
 

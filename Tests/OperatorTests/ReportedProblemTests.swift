@@ -5,7 +5,7 @@ import Testing
 @testable import Operator
 
 @Suite struct ReportedProblemTests {
-  private static let well = "AsExpected: nothing needs attention"
+  private static let well = "AsExpected: the log is open; nothing else needs attention"
 
   /// Starts another operator, to which one server reports a problem.
   private func report(_ problem: String, on pod: String, amount: Int = 99, in lab: inout NodeLab) {

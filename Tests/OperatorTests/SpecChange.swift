@@ -100,6 +100,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
   private static let security = [
     // The servers' mode changes only once they are stopped: that is the builder's own `tlsMode`.
     SpecChange("tls.mode", restarts: false) { $0.tls.mode = .disabled },
+    SpecChange("exposesWithoutTLS", restarts: false) { $0.exposesWithoutTLS = true },
     SpecChange("tls.leafLifetime", restarts: false) { $0.tls.leafLifetime = 3600 },
     SpecChange("tls.trustGracePeriod", restarts: false) { $0.tls.trustGracePeriod = 1 },
     SpecChange("tls.secretPrefix", restarts: false) { $0.tls.secretPrefix = "theirs" },

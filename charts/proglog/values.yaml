@@ -109,6 +109,9 @@ tls:
   # Additional DNS names and IP addresses for every server's certificate.
   extraNames: []
 
+# With tls.mode Disabled, the log gets addresses outside Kubernetes only if this is true. Anyone who reaches one may do everything.
+exposeWithoutTLS: null
+
 # Clients, such as [{name: ada@example.com}, {name: billing, actions: [consume]}]. Each gets a Secret with its certificate and the servers'
 # addresses, and may perform its actions (produce, consume, admin, monitor).
 users: []

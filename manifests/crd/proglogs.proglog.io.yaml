@@ -395,7 +395,7 @@ spec:
                     type:
                       description: >-
                         LoadBalancer gives every pod an address outside Kubernetes, NodePort a port on every node,
-                        ClusterIP an address inside Kubernetes.
+                        ClusterIP an address inside Kubernetes. Without TLS, the first two need exposeWithoutTLS.
                       type: string
                       enum: [LoadBalancer, NodePort, ClusterIP]
                       default: LoadBalancer
@@ -636,6 +636,13 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('10s') && duration(self) <= duration('8760h')
                       message: must be 10s to 8760h
+                exposeWithoutTLS:
+                  description: >-
+                    Lets a cluster without TLS have the addresses outside Kubernetes that access, service and kafka ask
+                    for. Anyone who reaches one may read, write and administer. Unless it is true, such a cluster has
+                    only ClusterIP Services, and advertises no outside host. If omitted, one that got outside addresses
+                    from an earlier operator keeps them, and is Degraded. It has no effect with TLS, and restarts nothing.
+                  type: boolean
                 tls:
                   description: >-
                     How servers, clients and the operator authenticate each other, and whether traffic is encrypted.
@@ -2152,7 +2159,7 @@ spec:
                     Degraded (a person has to act). Reconciling is present only while a ready cluster does not match a changed
                     spec yet, and Stalled instead if a person has to act first. Held (retention and merges are paused) is
                     present once the cluster has had a hold. GrantsOverlap is present while a prefix of spec.grants takes names
-                    from another namespace, or is shared.
+                    from another namespace, or is shared. Open is present while the servers have no TLS.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
@@ -2162,7 +2169,7 @@ spec:
                     required: [type, status, reason, message, lastTransitionTime]
                     properties:
                       type:
-                        description: Ready, Progressing, Degraded, Reconciling, Stalled, ProblemReported, Resizing, Held or GrantsOverlap.
+                        description: Ready, Progressing, Degraded, Reconciling, Stalled, ProblemReported, Resizing, Held, GrantsOverlap or Open.
                         type: string
                       status:
                         description: True, False or Unknown.

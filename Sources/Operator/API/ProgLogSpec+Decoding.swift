@@ -42,6 +42,7 @@ extension ProgLogSpec {
       try reader.seconds("rolloutDeadline", in: 10...365 * 86_400, allowed: "10s to 8760h, such as 15m")
       ?? rolloutDeadline
     tls = try TLS(reader.object("tls"), log: resource.name)
+    exposesWithoutTLS = try reader.bool("exposeWithoutTLS")
     acl = try AccessControlList(reader.object("acl"))
     users = try User.list(reader)
     pods = try PodSettings(reader)

@@ -36,6 +36,8 @@ struct ProgLogSpec: Sendable, Hashable {
   /// The seconds that a server has to become ready with a changed pod. An autoscaler adds a node within half the default.
   var rolloutDeadline: Int64 = 600
   var tls = TLS()
+  /// Whether servers without TLS may have addresses outside Kubernetes; nil: the owner has not decided. See `Exposure`.
+  var exposesWithoutTLS: Bool?
   var acl = AccessControlList()
   var users: [User] = []
   var pods = PodSettings()

@@ -168,6 +168,7 @@ struct Step: Sendable, Hashable {
     case registryUnavailable = "RegistryUnavailable"
     case serviceImmutable = "ServiceImmutable"
     case addressInvalid = "AddressInvalid"
+    case exposedWithoutConsent = "ExposedWithoutConsent"
     case routeUnsupported = "RouteUnsupported"
     case routeNotAccepted = "RouteNotAccepted"
     case externalCertificateInvalid = "ExternalCertificateInvalid"

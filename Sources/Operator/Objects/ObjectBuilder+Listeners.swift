@@ -91,11 +91,11 @@ extension ObjectBuilder {
         case .loadBalancer: .loadBalancer
         }
       var port = servicePort(of: listener)
-      port["nodePort"] = listener.nodePort.map { .integer($0) }
+      if type != .clusterIP { port["nodePort"] = listener.nodePort.map { .integer($0) } }
       var service: JSONValue = [
         "type": .string(type.rawValue), "selector": .object(Names.selector(name)), "ports": [port],
       ]
-      if !listener.loadBalancerSourceRanges.isEmpty {
+      if type == .loadBalancer, !listener.loadBalancerSourceRanges.isEmpty {
         service["loadBalancerSourceRanges"] = .array(listener.loadBalancerSourceRanges.map { .string($0) })
       }
       return object(

@@ -105,7 +105,8 @@ extension ObjectBuilder {
     let pod = Names.pod(name, ordinal)
     var selector = Names.selector(name)
     selector[Names.podNameLabel] = .string(pod)
-    let common = spec.access.common
+    var common = spec.access.common
+    common.type = accessType(ordinal)
     let override = spec.access.overrides[pod]
     return object(
       .service, Names.podService(name, ordinal), .access, labels: common.labels,
@@ -115,6 +116,10 @@ extension ObjectBuilder {
           common, selector: selector, kafka: [.kafkaExternal], kafkaNodePort: spec.kafkaNodePort(ordinal, log: name),
           override: override)
       ])
+  }
+
+  func accessType(_ ordinal: Int) -> ProgLogSpec.AccessType {
+    inputs.exposedOrdinals?.contains(ordinal) == false ? .clusterIP : spec.access.common.type
   }
 }
 

@@ -61,6 +61,8 @@ extension ObjectBuilder {
     var settingsVersion = SettingsVersion.current
     /// Pods that are there or are to be: while the cluster shrinks, more than the spec asks for.
     var ordinals = 0..<1
+    /// The only pods whose Services may have an outside address; nil: all may.
+    var exposedOrdinals: Set<Int>?
     /// Where clients outside reach each pod, by the pod's name, as far as that is known.
     var addresses: [String: ClientAddress] = [:]
     /// Hosts that load balancers gave the pods' Services, by pod, whatever is advertised in their place.

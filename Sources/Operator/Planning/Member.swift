@@ -24,7 +24,7 @@ struct Member: Sendable, Hashable {
     node = situation.nodeName(ordinal)
     zone = situation.zone(ordinal)
     let builder = situation.builder
-    if builder.spec.access.common.type == .clusterIP {
+    if builder.accessType(ordinal) == .clusterIP {
       let host = "\(Names.podService(builder.name, ordinal)).\(builder.identity.namespace).svc"
       (address, httpAddress) = ("\(host):\(Port.rpc.number)", "\(host):\(Port.http.number)")
     }

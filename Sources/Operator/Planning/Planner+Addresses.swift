@@ -7,7 +7,7 @@ extension Planner {
     return situation.wanted.compactMap { ordinal in
       let name = Names.podService(situation.name, ordinal)
       let because: String
-      switch situation.spec.access.common.type {
+      switch situation.builder.accessType(ordinal) {
       case .loadBalancer:
         guard ClientAddress.loadBalancer(of: situation.observation[.service, name]) == nil else { return nil }
         because =

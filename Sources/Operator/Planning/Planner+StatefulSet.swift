@@ -26,6 +26,8 @@ extension Planner {
       // A pod that is made while its claim is going never gets another one: the StatefulSet controller makes claims only
       // along with pods (cloudnative-pg#10985).
       step.heldBackBy = "PersistentVolumeClaim \(claim), which is being deleted, must be gone first"
+    } else if situation.currentReplicas ?? 0 == 0, count > 0, let service = situation.serviceToClose {
+      step.heldBackBy = "Service \(service) must lose its outside address first"
     }
     return [step]
   }

@@ -28,11 +28,15 @@ extension Planner {
     let problem = situation?.problemCondition(beside: findings)
     findings += [problem.flatMap { situation?.finding(of: $0) }, situation?.stalledResize].compactMap(\.self)
     if let obstacle = situation.flatMap(growthObstacle) { findings.append(obstacle) }
-    let ready = ready(findings, resource, situation?.spec)
+    let ready = ready(findings, resource, situation)
     var conditions = [ready, progressing(steps), degraded(findings, situation)]
     conditions += [problem, situation?.resizingCondition].compactMap(\.self)
     if let held = held(assessment) { conditions.append(held) }
     if let overlap = assessment.valid?.situation.grantsOverlap { conditions.append(overlap) }
+    // It outlasts an invalid spec, because it records whether the log may keep outside addresses.
+    if let open = situation == nil ? status.condition(.open) : situation?.exposure?.condition {
+      conditions.append(open)
+    }
     let underWay = steps.first(where: \.isUnderWay)
     let unapplied = findings.first { $0.isRefused && Step.Reason.unapplied.contains($0.reason) }
     let readyGeneration = ready.isTrue && (underWay ?? unapplied) != nil ? generationServed(before: resource) : nil
@@ -129,8 +133,8 @@ extension Planner {
     return running.first ?? observation.statefulSet?.spec[path: "template", "spec"].flatMap(Self.serverImage)?.string
   }
 
-  private func ready(_ steps: [Step], _ resource: KubernetesObject, _ spec: ProgLogSpec?) -> Condition {
-    if spec?.isHibernated == true {
+  private func ready(_ steps: [Step], _ resource: KubernetesObject, _ situation: Situation?) -> Condition {
+    if situation?.spec.isHibernated == true {
       return Condition(
         .ready, false, "Hibernated", "spec.hibernated is true: no servers are running, and all data is kept")
     }
@@ -168,7 +172,8 @@ extension Planner {
     if let step = steps.first(where: \.isUnderWay) {
       return Condition(.ready, true, "Updating", "\(serving); in progress: \(step.sentence)")
     }
-    return Condition(.ready, true, "Serving", serving)
+    let open = situation?.exposure.map { "; \($0.condition.message)" }
+    return Condition(.ready, true, "Serving", serving + (open ?? ""))
   }
 
   private func progressing(_ steps: [Step]) -> Condition {
@@ -208,7 +213,8 @@ extension Planner {
       return Condition(.degraded, false, "Interrupted", "\(problem.message); this may end by itself")
     }
     let doubt = situation.missingEvidence ?? situation.resizingCondition?.message
-    return Condition(.degraded, false, Self.expectedReason, doubt ?? "nothing needs attention")
+    let well = situation.exposure == nil ? "nothing needs attention" : "the log is open; nothing else needs attention"
+    return Condition(.degraded, false, Self.expectedReason, doubt ?? well)
   }
 }
 
@@ -230,7 +236,7 @@ extension Step.Reason {
     .volumeTrial, .storageUnavailable, .archiveFailing, .addressInvalid, .routeUnsupported, .routeNotAccepted,
     .externalCertificateInvalid, .externalCertificatePending, .zoneUnavailable, .configurationPending,
     .localBytesTooLarge, .quorumColocated, .replacementRefused, .issuerUnavailable, .certificatePending,
-    .registryUnavailable, .restartBlocked, .changeTakenBack,
+    .registryUnavailable, .restartBlocked, .changeTakenBack, .exposedWithoutConsent,
   ]
 
   /// Those of them that keep a part of the spec from being applied, until a person acts.

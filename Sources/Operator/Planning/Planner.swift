@@ -45,7 +45,7 @@ struct Planner: Sendable {
     steps += clusterVersion(situation, beside: steps)
     steps += leaderZone(situation, beside: steps)
     steps += filesInUse(contents, beside: steps)
-    return steps
+    return steps + consent(situation)
   }
 
   /// Volumes, the StatefulSet, members and restarts: all that can cost a log its records.
@@ -94,6 +94,7 @@ struct Planner: Sendable {
     try Self.checkRemoteRecords(builder.spec, status: observation.status)
     builder.inputs.capabilities = observation.capabilities
     builder.inputs.tlsMode = Self.tlsMode(builder.spec, observation)
+    let exposure = builder.limitExposure(observation)
     builder.inputs.settingsVersion = Self.settingsVersion(builder.spec, observation)
     builder.inputs.pendingListeners = Self.pendingListeners(spec, observation)
     let present = observation.statefulSet?.spec["replicas"]?.integer.map(Int.init) ?? 0
@@ -147,7 +148,8 @@ struct Planner: Sendable {
     let way = fallback(Situation(builder: builder, observation: observation, cluster: cluster))
     builder.inputs.fallback = way.fallback
     builder.inputs.isTakenBack = way.isTakenBack
-    return Situation(builder: builder, observation: observation, cluster: cluster, accessFault: access.fault)
+    return Situation(
+      builder: builder, observation: observation, cluster: cluster, accessFault: access.fault, exposure: exposure)
   }
 
   static func settingsInForce(_ name: String, _ observation: Observation) -> ConfigurationFile? {

@@ -8,6 +8,8 @@ struct Situation {
   let cluster: ClusterState
   /// Why the ConfigMap that `spec.acl.configMap` names is not used.
   var accessFault: AccessFault?
+  /// Nil if the servers have TLS.
+  var exposure: Exposure?
 
   enum AccessFault: Hashable {
     /// It is not there, or lacks a file.

@@ -12,6 +12,7 @@ struct Condition: Sendable, Hashable {
     case resizing = "Resizing"
     case held = "Held"
     case grantsOverlap = "GrantsOverlap"
+    case open = "Open"
   }
 
   var type: Kind

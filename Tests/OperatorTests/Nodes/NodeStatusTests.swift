@@ -96,7 +96,7 @@ import Testing
     lab.editNode(1, ["spec": ["unschedulable": true]])
     lab.editNode(3, ["spec": ["taints": [["key": "gpu", "effect": "NoSchedule"]]]])
     try await lab.pass(after: NodeCache.lifetime, times: 1)
-    #expect(lab.degraded == "AsExpected: nothing needs attention")
+    #expect(lab.degraded == "AsExpected: the log is open; nothing else needs attention")
   }
 
   @Test("a node accepts a pod by the scheduler's rules")

@@ -24,7 +24,7 @@ import Testing
     lab.place(1, on: node)
     #expect(try await lab.subject.settle())
     #expect(lab.deletions == ["delete Pod log-1"] && lab.changes == [])
-    #expect(lab.degraded.contains(node == 0 ? "delete pod log-1" : "nothing needs attention"))
+    #expect(lab.degraded.contains(node == 0 ? "delete pod log-1" : "nothing else needs attention"))
     #expect((lab.cluster[.persistentVolumeClaim, "data-log-1"]?.movedPod != nil) == (node == 0))
   }
 

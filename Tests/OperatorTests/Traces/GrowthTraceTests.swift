@@ -33,7 +33,7 @@ private let lifetimes = [1, 2, Int.max]
     var requests: [UInt64] { world.serverClaims.map { $0.requestedBytes >> 30 } }
     var restarts: Int { podUIDs.count - world.pods.count }
     var newClaims: Int { world.serverClaims.count { !claimUIDs.contains($0.uid) } }
-    var isWell: Bool { degraded == "AsExpected: nothing needs attention" }
+    var isWell: Bool { degraded == "AsExpected: the log is open; nothing else needs attention" }
     var degraded: String {
       LogStatus(of: world.progLog).condition(.degraded).map { "\($0.reason): \($0.message)" } ?? ""
     }

@@ -149,7 +149,7 @@ extension TraceWorld {
       violate("the status says '\(degraded.message)' while a member is lost")
     }
     let pods = votersPods
-    guard degraded.message == "nothing needs attention", pods.count == spec.replicas, pods.count > 1 else { return }
+    guard degraded.message.hasSuffix("needs attention"), pods.count == spec.replicas, pods.count > 1 else { return }
     for domain: (TraceNode) -> String? in [{ $0.name }, { $0.zone }] {
       let groups = Dictionary(grouping: pods.compactMap(node(of:)).compactMap(domain)) { $0 }
       let available = Set(nodes.filter { $0.fault == nil }.compactMap(domain))

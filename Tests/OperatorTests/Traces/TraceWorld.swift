@@ -125,7 +125,7 @@ struct TraceWorld {
       [
         "spec": [
           "replicas": replicas, "image": "logd:1", "tls": ["mode": "Disabled"], "storage": ["size": "1Gi"],
-          "nodeSelector": ["disk": "ssd"],
+          "nodeSelector": ["disk": "ssd"], "exposeWithoutTLS": true,
         ]
       ])
   }
