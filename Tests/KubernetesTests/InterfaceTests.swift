@@ -45,6 +45,8 @@ struct InterfaceTests {
     WrongSpec(
       spec: #"{"tls": {"mode": "Disabled"}, "acl": {"configMap": "rules"}}"#, says: ["acl", "Disabled"]),
     WrongSpec(
+      spec: #"{"tls": {"mode": "Disabled"}, "kafka": {"usersSecret": "a"}}"#, says: ["usersSecret", "Disabled"]),
+    WrongSpec(
       spec: #"{"acl": {"configMap": "rules", "rules": [{"subject": "a", "actions": ["admin"]}]}}"#,
       says: ["acl", "rules", "configMap"]),
     WrongSpec(spec: #"{"tls": {"mode": "Secrets"}}"#, says: ["secretPrefix"]),

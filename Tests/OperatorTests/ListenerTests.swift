@@ -113,7 +113,7 @@ import Testing
       (spec([plain.merging(["oneAddress": "0.0.0.0:1"])]), "[0].oneAddress must be"),
       (spec([plain.merging(["authentication": ["type": "oauth"]])]), "[0].authentication.type is oauth"),
       (spec([secure], ["tls": ["mode": "Disabled"]]), "[0].tls is true"),
-      (spec([secure.merging(["tls": false])], ["tls": ["mode": "Disabled"]]), "[0].authentication.type is scram"),
+      (spec([secure.merging(["tls": false])], ["tls": ["mode": "Disabled"]]), "[0].authentication asks for passwords"),
       (spec([plain], ["env": [["name": "PROGLOG_KAFKA_LISTENER"]]]), " sets PROGLOG_KAFKA_LISTENER"),
     ] as [(JSONValue, String)])
   func `A listener that cannot work is refused by its field`(spec: JSONValue, text: String) {
@@ -146,7 +146,7 @@ import Testing
   @Test func `A listener opens once every pod has it, and closes while pods have other security`() async throws {
     let cluster = InMemoryCluster()
     let subject = OperatorUnderTest(cluster)
-    let base: JSONValue = ["replicas": 3, "kafka": ["usersSecret": "users"]]
+    let base: JSONValue = ["replicas": 3, "tls": ["mode": "Managed"], "kafka": ["usersSecret": "users"]]
     cluster.edit(.secret, "users") { $0["data"] = SecretContents.encoded(["users.yaml": "users: {}"]) }
     cluster.apply(spec: base)
     #expect(try await subject.settle())

@@ -72,6 +72,7 @@ extension ProgLogSpec {
     archive = try Archive(reader.object("archive"))
     restore = try Restore(reader.object("restore"))
     try checkExternalKafka(reader, log: resource.name)
+    try checkPasswords(with: tls.mode)
     try checkListeners(with: tls.mode)
     try checkNamesAreShown(reader)
     try checkErasure(reader.object("log"))
@@ -134,6 +135,30 @@ extension ProgLogSpec {
         message: "must have at most \(Names.longestName) characters (a-z, 0-9 and -), begin with a letter and "
           + "not end with -, but is \"\(name)\"")
     }
+  }
+
+  /// logd refuses to start with passwords and without certificates. Nothing is changed for an invalid spec, so servers of an
+  /// earlier release keep running.
+  ///
+  /// - Parameter mode: the servers' mode of TLS, which may lag behind the spec.
+  func checkPasswords(with mode: TLS.Mode) throws(InvalidSpec) {
+    guard mode == .disabled else { return }
+    let listener = kafka.listeners.firstIndex { $0.authentication == .password }
+    let variable = additions.environment.firstIndex {
+      $0["name"] == "PROGLOG_KAFKA_USERS_FILE"
+        || $0["name"]?.string == Names.listenerVariable && $0["value"]?.string?.contains("login=password") == true
+    }
+    let fields = [
+      kafka.usersSecret.map { _ in "kafka.usersSecret" }, listener.map { "kafka.listeners[\($0)].authentication" },
+      variable.map { "env[\($0)]" },
+    ]
+    guard let field = fields.compactMap(\.self).first else { return }
+    throw InvalidSpec(
+      field: "spec.\(field)",
+      message:
+        "asks for passwords, but without TLS the log is open to everybody on its other ports. Remove it, or turn "
+        + "TLS on: set spec.tls.mode to Managed and spec.hibernated to true in one edit, and end the hibernation when "
+        + "the pods are gone")
   }
 
   /// Rules go by the names in clients' certificates; logd refuses to start with rules and without TLS.

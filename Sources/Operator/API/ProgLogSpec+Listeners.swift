@@ -150,11 +150,6 @@ extension ProgLogSpec {
     if listener.usesTLS, mode == .disabled {
       return ("tls", "is true, but the servers have no TLS: change spec.tls.mode first, in a hibernation")
     }
-    if listener.authentication == .password, mode == .disabled, kafka.usersSecret == nil {
-      return (
-        "authentication.type", "is scram-sha-512, which needs spec.kafka.usersSecret while the servers have no TLS"
-      )
-    }
     if listener.authentication == .token, settings["token-issuer"] == nil {
       return (
         "authentication.type", "is oauth, which needs token-issuer, token-audience and token-jwks in spec.settings"

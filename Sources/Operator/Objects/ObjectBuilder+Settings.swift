@@ -16,6 +16,8 @@ extension ObjectBuilder {
     var plain = self
     // Hibernation is how the TLS mode changes, and no server starts during it.
     if spec.isHibernated { plain.spec.kafka.listeners = [] }
+    if spec.isHibernated, inputs.tlsMode == .disabled { plain.spec.kafka.usersSecret = nil }
+    if !spec.isHibernated { try spec.checkPasswords(with: inputs.tlsMode) }
     try plain.spec.checkListeners(with: inputs.tlsMode)
     guard !spec.settings.isEmpty, let check = defaults.settingsCheck else { return }
     plain.spec.settings = [:]
