@@ -285,9 +285,9 @@ extension ProgLogSpec.Access.Override {
     rpcNodePort = try reader.integer("rpcNodePort", in: ProgLogSpec.ExternalKafka.nodePorts)
     httpNodePort = try reader.integer("httpNodePort", in: ProgLogSpec.ExternalKafka.nodePorts)
     kafkaNodePort = try reader.integer("kafkaNodePort", in: ProgLogSpec.ExternalKafka.nodePorts)
-    advertisedHost = try reader.string("advertisedHost", longest: 253, allowed: "a host name or an IP address") {
-      Syntax.isHost($0) || Syntax.isIPAddress($0)
-    }
+    advertisedHost = try reader.string(
+      "advertisedHost", longest: 253, allowed: "a host name or an IP address that clients can reach",
+      where: Syntax.isAdvertisable)
   }
 }
 

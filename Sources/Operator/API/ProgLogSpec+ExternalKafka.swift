@@ -41,15 +41,15 @@ extension ProgLogSpec.ExternalKafka {
     func first(of ports: ClosedRange<Int64>) -> ClosedRange<Int64> {
       ports.lowerBound...(ports.upperBound - Int64(ProgLogSpec.mostReplicas - 1))
     }
-    func isHost(_ text: String) -> Bool { Syntax.isHost(text) || Syntax.isIPAddress(text) }
     bootstrapHost = try reader.string(
-      "bootstrapHost", longest: 253, allowed: "a host name or an IP address", where: isHost)
+      "bootstrapHost", longest: 253, allowed: "a host name or an IP address that clients can reach",
+      where: Syntax.isAdvertisable)
     bootstrapPort = try reader.integer("bootstrapPort", in: Self.ports)
     bootstrapNodePort = try reader.integer("bootstrapNodePort", in: Self.nodePorts)
     brokerHost = try reader.string(
       "brokerHost", longest: 253,
       allowed: "an IP address, or a host name that may contain {pod} and {ordinal}, such as {pod}.kafka.example.com"
-    ) { isHost(Self.expand($0, log: log, ordinal: 0)) }
+    ) { Syntax.isAdvertisable(Self.expand($0, log: log, ordinal: 0)) }
     brokerPort = try reader.integer("brokerPort", in: Self.ports)
     firstBrokerPort = try reader.integer("firstBrokerPort", in: first(of: Self.ports))
     firstBrokerNodePort = try reader.integer("firstBrokerNodePort", in: first(of: Self.nodePorts))

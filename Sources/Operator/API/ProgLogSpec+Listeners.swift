@@ -64,7 +64,7 @@ extension ProgLogSpec.Listener {
     kind = try reader.choice("type") ?? kind
     authentication = try reader.object("authentication").choice("type")
     let address = try reader.string("oneAddress", longest: 261, allowed: "HOST:PORT, such as kafka.example.com:9095") {
-      HostPort($0).map(Self.isReachable) ?? false
+      HostPort($0).map { $0.port != 0 && Syntax.isAdvertisable($0.host) } ?? false
     }
     oneAddress = address.flatMap { HostPort($0) }
     networkPolicyPeers = try reader.passedOn("networkPolicyPeers", most: 64)
@@ -80,11 +80,6 @@ extension ProgLogSpec.Listener {
     if kind != .internal, oneAddress == nil {
       throw reader.invalid("oneAddress", "is missing, but required with the type \(kind.rawValue)")
     }
-  }
-
-  private static func isReachable(_ address: HostPort) -> Bool {
-    address.port != 0 && !["0.0.0.0", "::"].contains(address.host)
-      && (Syntax.isHost(address.host) || Syntax.isIPAddress(address.host))
   }
 
   private mutating func readConfiguration(_ reader: SpecReader) throws(InvalidSpec) {

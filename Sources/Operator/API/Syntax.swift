@@ -45,7 +45,11 @@ enum Syntax {
   /// A host that a certificate may be for, the first label of which may be `*`.
   static func isHostPattern(_ text: String) -> Bool { (try? AlternativeName(dns: text)) != nil }
 
-  static func isHost(_ text: String) -> Bool { !text.hasPrefix("*") && isHostPattern(text) }
+  /// Whether clients can be told to connect to this name or IP address. logd refuses any other, such as `0.0.0.0`.
+  static func isAdvertisable(_ host: String) -> Bool {
+    if case .ip(let bytes) = try? AlternativeName(ip: host) { return bytes.contains { $0 != 0 } }
+    return !host.hasPrefix("*") && isHostPattern(host)
+  }
 
   /// An address and how many of its first bits count, such as `203.0.113.0/24`.
   static func isCIDR(_ text: String) -> Bool {

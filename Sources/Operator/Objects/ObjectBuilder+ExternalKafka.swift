@@ -16,7 +16,7 @@ extension ObjectBuilder {
       spec.access.common.type == .nodePort
       ? spec.kafkaNodePort(ordinal, log: name) ?? observed?.kafkaPort : Port.kafkaExternal.number
     let configured = external.brokerPort ?? external.firstBrokerPort.map { $0 + Int64(ordinal) }
-    guard let host = spec.kafkaHost(ordinal, log: name) ?? observed?.host, Self.canonical(host) != nil,
+    guard let host = spec.kafkaHost(ordinal, log: name) ?? observed?.host, Syntax.isAdvertisable(host),
       let port = configured ?? (external.route == nil ? ofService : Self.routePort)
     else { return nil }
     return HostPort(host: host, port: Int(port))
@@ -31,7 +31,7 @@ extension ObjectBuilder {
   var externalBootstrap: HostPort? {
     guard let host = external.bootstrapHost else {
       guard spec.isBootstrappedAtLoadBalancer(with: inputs.tlsMode),
-        let host = inputs.serviceHosts.first(where: { Self.canonical($0) != nil })
+        let host = inputs.serviceHosts.first(where: Syntax.isAdvertisable)
       else { return nil }
       return HostPort(host: host, port: Int(Port.kafkaExternal.number))
     }

@@ -140,7 +140,7 @@ extension ObjectBuilder {
   /// In the order of the pods. Only valid hosts: logd refuses a whole file for one that is not.
   var outsideAddresses: [(pod: String, address: ClientAddress)] {
     inputs.ordinals.map { Names.pod(name, $0) }.compactMap { pod in
-      inputs.addresses[pod].flatMap { Self.canonical($0.host) == nil ? nil : (pod, $0) }
+      inputs.addresses[pod].flatMap { Syntax.isAdvertisable($0.host) ? (pod, $0) : nil }
     }
   }
 }
