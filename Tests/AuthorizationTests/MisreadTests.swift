@@ -25,7 +25,7 @@ struct MisreadTests {
       "\u{A0}p,\u{3000}mallory,\u{2009}*, consume, deny",
       "p, mallory, *, consume, deny,,", "p,\"mallory\",\"*\",\"consume\",\"deny\"", ",,,,\np,mallory,*,consume,deny,",
       "\"# who, and why\",,,,\np, mallory, *, consume, deny", "p;mallory;*;consume;deny;",
-      "\"p\" ; \"mallory\";\"*\";consume;deny",
+      "p, mallory, *, *, deny", "\"p\" ; \"mallory\";\"*\";consume;deny",
     ])
   func denials(line: String) throws {
     for policy in [
@@ -81,12 +81,7 @@ struct MisreadTests {
       ("p, mallory, *, consume, Deny", "3:25: 'Deny' is not an effect; write allow or deny"),
       (
         "p, mallory, *, read, deny",
-        "3:16: the line denies nobody anything, for no call needs this action; "
-          + "write produce, or consume, or admin, or monitor, each on a line of its own"
-      ),
-      (
-        "p, mallory, *, *, deny",
-        "3:16: the line denies nobody anything, for no call needs this action; "
+        "3:16: the action is unknown, so the line stands for every action; "
           + "write produce, or consume, or admin, or monitor, each on a line of its own"
       ),
     ])
@@ -103,7 +98,7 @@ struct MisreadTests {
           + "take it away; here it does not count"
       ),
       (
-        "p, \" mallory\", *, consume, deny", true,
+        "p, \" mallory\", *, consume, deny", false,
         "3:4: the quoted name has a blank at one end, and is used as written; "
           + "remove it, unless the name in the certificate has it too"
       ),
@@ -114,17 +109,8 @@ struct MisreadTests {
           + "write produce, or consume, or admin, or monitor, each on a line of its own"
       ),
       (
-        "p, mallory, log, consume, deny", true,
-        "3:13: the line denies nobody anything, because the topic log is called * in rules; write *"
-      ),
-      (
-        "p, *, *, consume, deny", true,
-        "3:4: the line denies nobody anything, because '*' is a name here, and no client has it; "
-          + "name the client, or a role that all clients have"
-      ),
-      (
         "p, mallory, orders, read, deny", true,
-        "3:21: the line denies nobody anything, for no call needs this action; "
+        "3:21: the action is unknown, so the line stands for every action; "
           + "write produce, or consume, or admin, or monitor, each on a line of its own"
       ), ("g, mallory, baned", true, "3:13: no line names the role 'baned'; check its spelling, or add what it may do"),
     ])
@@ -147,10 +133,6 @@ struct MisreadTests {
   func models() {
     let deny = Self.staff + "p, mallory, *, consume, deny"
     #expect(
-      problem(model: Models.text(policy: "sub, obj, act, eft", roles: true, matcher: Self.matcher), policy: deny)
-        == "policy.csv:3:25: the line denies nothing, because the model's effect only considers what is allowed; "
-        + "write e = \(Models.allowAndNoDeny)")
-    #expect(
       problem(model: Models.text(policy: "sub, obj, act, effect", roles: true, matcher: Self.matcher), policy: deny)
         == "policy.csv:3:25: the line denies nothing, because only a field called eft can do that; "
         + "rename effect to eft in the model's [policy_definition]")
@@ -169,7 +151,8 @@ struct MisreadTests {
       policy: "sub, obj, act, eft", effect: Models.allowAndNoDeny,
       matcher: "r.sub == p.sub && r.obj == p.obj && r.act == p.act || r.sub == 'root'")
     #expect(
-      problem(model: model, policy: "p, mallory, *, read, deny")?.hasPrefix("policy.csv:1:16: the line denies") == true)
+      problem(model: model, policy: "p, mallory, *, read, deny")?.hasPrefix("policy.csv:1:16: the action is unknown")
+        == true)
   }
 
   @Test("a matcher that leaves a field out is told")

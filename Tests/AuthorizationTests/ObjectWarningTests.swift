@@ -10,10 +10,11 @@ struct ObjectWarningTests {
   private static let keyMatch = "keyMatch(r.obj, p.obj)"
   private static let tests = [equal, prefixes, keyMatch, "globMatch(r.obj, p.obj)", "g(r.obj, p.obj)"]
 
-  private func policy(_ lines: String, by test: String, effect: String = Models.allowAndNoDeny) throws -> AccessPolicy {
+  private func policy(_ lines: String, by test: String) throws -> AccessPolicy {
     let matcher = "g(r.sub, p.sub) && \(test) && r.act == p.act"
     return try AccessPolicy(
-      model: Models.text(policy: "sub, obj, act, eft", roles: true, effect: effect, matcher: matcher), policy: lines)
+      model: Models.text(policy: "sub, obj, act, eft", roles: true, effect: Models.allowAndNoDeny, matcher: matcher),
+      policy: lines)
   }
 
   private func warnings(_ lines: String, by test: String) throws -> [String] {
@@ -23,7 +24,7 @@ struct ObjectWarningTests {
   @Test("a correct line draws no warning", arguments: tests, ["allow", "deny"])
   func correct(test: String, effect: String) throws {
     let lines = [
-      "orders, consume", "orders, produce", "shop.Orders_2-a, admin", "billing team/eu, consume", "tx:1, produce",
+      "orders, consume", "orders, produce", "shop/Orders_2-a, admin", "billing team/eu, consume", "tx:1, produce",
       "*, consume", "*, admin",
     ]
     #expect(try warnings(lines.map { "p, ann, \($0), \(effect)\n" }.joined(), by: test) == [])
@@ -49,17 +50,19 @@ struct ObjectWarningTests {
   @Test("the advice for a pattern under == makes it work, and leaves * the topic log")
   func advisedMatcher() throws {
     let lines = """
-      p, eve, shop.*, consume, deny
-      p, eve, shop.orders, consume, allow
+      p, eve, shop.*, consume, allow
       p, ann, *, consume, allow
       """
     let warning = try #require(try policy(lines, by: Self.equal).warnings.first).first
     #expect(
-      "\(warning)" == "policy.csv:1:9: the line denies nobody anything, because the matcher takes 'shop.*' as a name, "
+      "\(warning)" == "policy.csv:1:9: the line allows nobody anything, because the matcher takes 'shop.*' as a name, "
         + "not as a pattern; write a line for each name, or replace r.obj == p.obj in the model with \(Self.prefixes)")
     let advised = try policy(lines, by: String(try #require(warning.advice.split(separator: " with ").last)))
     #expect(advised.warnings == [])
-    #expect(advised.allowed(["ann", "eve"], ["*", "shop.orders", "other"], ["consume"]) == ["ann * consume"])
+    #expect(
+      advised.allowed(["ann", "eve"], ["*", "shop.orders", "other"], ["consume"]) == [
+        "ann * consume", "eve shop.orders consume",
+      ])
   }
 
   @Test("keyMatch is not advised where it would make another line match every name")
@@ -85,28 +88,13 @@ struct ObjectWarningTests {
   @Test(
     "other lines that do not do what they say",
     arguments: [
-      ("p, ann, shop/orders, admin, allow", "1:9: the line allows nobody anything, because admin is for topics"),
-      ("p, *, orders, consume, deny", "1:4: the line denies nobody anything, because '*' is a name here"),
-      ("p, ann, shop.*, read, deny", "1:17: the line denies nobody anything, for no call needs this action"),
+      ("p, *, orders, consume, allow", "1:4: the line allows nobody anything, because '*' is a name here"),
+      ("p, ann, shop.*, read, deny", "1:17: the action is unknown, so the line stands for every action"),
       ("p, ann, *.eu, consume, allow", "1:9: the line applies to every name, because keyMatch ignores"),
       ("p, ann, shop.*.eu, consume, allow", "1:9: the line applies to every name that begins with 'shop.',"),
     ])
   func others(line: String, message: String) throws {
     let expected = "policy.csv:\(message)"
     #expect(try warnings(line, by: Self.prefixes).map { String($0.prefix(expected.count)) } == [expected])
-  }
-
-  @Test("a denial without effect is not hidden behind a permission without effect")
-  func kinds() throws {
-    #expect(try warnings("p, ann, shop.*, consume, allow\np, eve, shop.*, consume, deny", by: Self.equal).count == 2)
-  }
-
-  @Test("a topic's denial under a model that knows none is a warning, so the files stay in force")
-  func ignoredDenial() throws {
-    let policy = try policy(
-      "p, eve, orders, consume, allow\np, eve, orders, consume, deny", by: Self.equal,
-      effect: "some(where (p.eft == allow))")
-    #expect(policy.warnings.map(\.first.advice) == ["write e = \(Models.allowAndNoDeny)"])
-    #expect(policy.decide("eve", "orders", "consume").isAllowed)
   }
 }

@@ -797,15 +797,15 @@ spec:
                             pattern: '^[^\x00-\x1F\x7F]+$'
                           object:
                             description: >-
-                              The name of a topic, a group or a transactional ID, or a prefix followed by *. A single *
-                              means the built-in topic `log`, and ** means every name.
+                              The name of a topic, a group or a transactional ID, or a prefix followed by *. ** means
+                              every name. A single * allows only the built-in topic `log` and the cluster, but denies everything.
                             type: string
                             minLength: 1
                             maxLength: 512
                             pattern: '^[^\x00-\x1F\x7F]+$'
                             default: '*'
                           actions:
-                            description: One or more of produce, consume, admin (change the cluster) and monitor (only look).
+                            description: One or more of produce, consume, admin (change topics, groups, queues or the cluster) and monitor (only look).
                             type: array
                             minItems: 1
                             maxItems: 4

@@ -189,7 +189,8 @@ spec:
                           pattern: '^[A-Za-z0-9._-]*[*]?$'
                       actions:
                         description: >-
-                          One or more of produce, consume and admin, which creates, changes and deletes topics.
+                          One or more of produce, consume and admin, which creates, changes and deletes topics. With produce or admin,
+                          the user may also change and delete the groups and queues that the rule lets it use.
                         type: array
                         minItems: 1
                         maxItems: 4

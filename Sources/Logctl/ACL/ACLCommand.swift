@@ -29,8 +29,9 @@ struct ACLCheckCommand: ParsableCommand {
       topic, a consumer group or a transactional ID. The object '*' is the topic log, and with admin the cluster; \
       quote it for the shell.
 
-      The action is produce, consume, admin or monitor. A group needs consume, and a transactional ID needs produce. \
-      If the policy has narrower actions, check produce-topic, consume-topic, consume-group or produce-transaction.
+      The action is produce, consume, admin or monitor. Using a group needs consume, deleting or changing it needs \
+      admin, and a transactional ID needs produce. For one kind of object, check produce-topic, consume-topic, \
+      consume-group, admin-group or produce-transaction.
 
       Lines that probably do not do what they seem to are reported as warnings on standard error.
 
@@ -95,9 +96,10 @@ struct ACLCheck {
 
   init(subject: Subject, object: Object, action: Action, policy: AccessPolicy) {
     self.subject = subject
-    // As the server does: else a line for `log` would be shown to decide, which it never does.
     isRenamed = object.text == Object.logTopic
-    self.object = isRenamed ? .log : object
+    // `*` is the cluster for these actions, and the topic `log` for the others.
+    let isLog = object == .log && ![.admin, .monitor].contains(action)
+    self.object = Object(named: isLog ? Object.logTopic : object.text)
     self.action = action
     explanation = policy.explain(subject: subject, object: self.object, action: action)
     policyName = policy.policyName

@@ -65,17 +65,25 @@ extension AccessRules {
     var seen: Set<[UInt8]> = []
     let all = ofTeams(denials: true) + (ordered + ofUsers).flatMap(Self.lines) + ofTeams(denials: false)
     let lines = all.filter { seen.insert(Array($0.utf8)).inserted }
+    let deniesLog = teamUsers.contains { $0.permissions.contains { $0.isDenial && $0.object == TopicRule.log } }
     self.init(
-      model: Self.model(effect: hasExclusions ? Self.firstLineWins : Self.denialWins), policy: header + lines.joined())
+      model: Self.model(
+        effect: hasExclusions ? Self.firstLineWins : Self.denialWins, objects: deniesLog ? Self.deniedLog : ""),
+      policy: header + lines.joined())
   }
 
   private static let denialWins = "some(where (p.eft == allow)) && !some(where (p.eft == deny))"
   /// An exclusion must yield to the spec's own rules, and to a still longer prefix of the user's namespace.
   private static let firstLineWins = "priority(p.eft) || deny"
 
-  /// A line of the spec grants or denies by the same texts. A subject is no pattern. An object that ends with `*`
-  /// stands for all topics whose names begin so, but `*` alone is topic `log`.
-  private static func model(effect: String) -> String {
+  /// Servers of release 0.6.0 take a denial on `log` only with this, and later ones read a denial on `*` as one of every name.
+  private static let deniedLog = #" || r.obj == "*" && p.obj == "log" && p.eft == "deny""#
+
+  /// In a permission, a subject is no pattern. An object that ends with `*` stands for all topics whose names begin so, but `*`
+  /// alone is topic `log`.
+  ///
+  /// - Parameter objects: further alternatives by which an object matches.
+  private static func model(effect: String, objects: String) -> String {
     """
     [request_definition]
     r = sub, obj, act
@@ -87,7 +95,7 @@ extension AccessRules {
     e = \(effect)
 
     [matchers]
-    m = r.sub == p.sub && (r.obj == p.obj || p.obj != "*" && keyMatch(r.obj, p.obj)) && r.act == p.act
+    m = r.sub == p.sub && (r.obj == p.obj || p.obj != "*" && keyMatch(r.obj, p.obj)\(objects)) && r.act == p.act
 
     """
   }

@@ -3,7 +3,7 @@ import KubernetesClient
 
 /// One line of the servers' policy for a ProgLogUser.
 struct Permission: Sendable, Hashable {
-  /// As the policy has it: `*` is topic `log`, and what ends with `*` stands for many names.
+  /// As the policy has it: `*` is topic `log` unless it is denied, and what ends with `*` stands for many names.
   var object: String
   var action: Authorization.Action
   /// Keeps a pattern out of a longer prefix of another namespace. A policy with such lines goes by the first that matches.
@@ -26,7 +26,7 @@ extension Permission {
     }
     // Earlier releases refuse a policy that denies a narrow action, so a denial covers groups and IDs of that name too.
     let denials = user.denials.flatMap { rule in
-      (rule.topics + rule.subjects).flatMap(objects).flatMap { object in
+      (rule.topics + rule.subjects).flatMap { $0 == TopicRule.log ? [$0] : objects($0) }.flatMap { object in
         rule.actions.map { Permission(object: object, action: Authorization.Action($0.rawValue), isDenial: true) }
       }
     }.filter { seen.insert($0).inserted }
@@ -54,10 +54,10 @@ extension Permission {
     for (action, kind, lists) in named {
       guard let narrow = action.narrowed(to: kind) else { continue }
       let topics = requests.filter { $0.1 == action }.map(\.0)
-      let own = Set(topics.compactMap(grants.prefix(of:))).filter { grants.isGranted($0, to: user.key.namespace) }
-      let byDefault = own.sorted().map { "\($0)*" }.filter { !topics.contains($0) }
+      let byDefault = ownPatterns(around: topics, of: user, grants).filter { !topics.contains($0) }
       requests += (lists.isEmpty ? byDefault : Array(lists.joined())).map { ($0, narrow) }
     }
+    requests += controlledGroups(of: user, under: grants).map { ($0, .adminGroup) }
     // The servers ask about a subject as about a topic. The narrow actions keep groups and IDs of that name out.
     for rule in user.rules {
       for action in rule.actions.map({ Authorization.Action($0.rawValue) }) {
@@ -65,6 +65,22 @@ extension Permission {
       }
     }
     return requests
+  }
+
+  /// The groups and queues that the user may change and delete: those that it may use by a rule that does more than read.
+  private static func controlledGroups(of user: TeamUser, under grants: Grants) -> [String] {
+    let rules = user.rules.filter { $0.actions.contains(.produce) || $0.actions.contains(.admin) }
+    guard user.rules.allSatisfy({ $0.groups == nil }) else { return rules.flatMap { $0.groups ?? [] } }
+    let topics = rules.filter { $0.actions.contains(.consume) }.flatMap(\.topics)
+    return ownPatterns(around: topics, of: user, grants)
+      + topics.filter { ownPatterns(around: [$0], of: user, grants).isEmpty }
+  }
+
+  /// A pattern for each prefix of the user's namespace that one of the topics belongs to.
+  private static func ownPatterns(around topics: [String], of user: TeamUser, _ grants: Grants) -> [String] {
+    Set(topics.compactMap(grants.prefix(of:))).filter { grants.isGranted($0, to: user.key.namespace) }.sorted().map {
+      "\($0)*"
+    }
   }
 
   /// Takes other namespaces' prefixes out of a pattern, and puts the namespace's own prefixes inside of those back in.
@@ -75,8 +91,9 @@ extension Permission {
     let inner = grants.prefixes(within: String(name.dropLast()))
     let foreign = inner.filter { !grants.isGranted($0, to: namespace) }
     let regained = inner.filter { grants.isGranted($0, to: namespace) && foreign.contains(where: $0.hasPrefix) }
-    // Earlier releases refuse a policy that denies a narrow action.
-    let broad = action.broadened?.action ?? action
+    // Earlier releases refuse a policy that denies a narrow action. Release 0.6.0 only warns of the one that it does not know, and
+    // denying `admin` instead would also overrule the ACLs of topics.
+    let broad = action == .adminGroup ? action : action.broadened?.action ?? action
     return foreign.map { Permission(object: "\($0)*", action: broad, isExclusion: true) }
       + regained.map { Permission(object: "\($0)*", action: action) }
   }

@@ -4,8 +4,8 @@ import KubernetesClient
 /// Divides the space for users' rules in the servers' ConfigMap. Each grant has an equal share, and so has the log's own
 /// namespace. A user within its namespace's shares is never refused; what is left over is lent to the others.
 struct RuleBudget {
-  /// In bytes: half of what a ConfigMap can hold.
-  static let total = 512 * 1024
+  /// In bytes: about two thirds of what a ConfigMap can hold. The rest is for the spec's own rules, and the other files.
+  static let total = 672 * 1024
   /// A policy line without its subject, object and action, in bytes.
   private static let lineBytes = "p, , , , allow\n".utf8.count
   /// An entry of the file of valid certificates without its subject, in bytes: a time, a UID and punctuation.

@@ -12,7 +12,7 @@ extension AccessPolicy {
     guard mayAllowStrangers else { return [] }
     let patterns = rules.filter { $0.isAllow && $0.fields.first?.contains("*") == true }
     var found: [Decision] = []
-    for object in [Object.log] + patterns.flatMap(\.fields).map(Object.init) {
+    for object in [Object.log] + patterns.flatMap(\.fields).map(Object.init(_:)) {
       for action in Action.known + Action.narrow {
         let decision = decide(subject: Self.stranger, object: object, action: action)
         guard decision.isAllowed, !found.contains(decision) else { continue }

@@ -48,9 +48,9 @@ struct PolicyWarnings: Sendable {
     case blankBeforeComma
     case literalName
     case repeatedLine
-    /// Each cause has its own remedy, and a denial must not be hidden behind a permission.
-    case neverAsked(RuleMiss, isAllow: Bool)
-    case ignoredDenial
+    /// Each cause has its own remedy.
+    case neverAsked(RuleMiss)
+    case unknownDeniedAction
     case textAfterStar
     case roleWithoutEffect
   }

@@ -27,7 +27,7 @@ RULES = {
     "writer": ["shop.*, produce, allow", "*, produce, allow"],
     "owner": ["shop.*, admin, allow"],
     "narrow": ["shop.orders, produce-topic, allow", "shop.orders, consume-topic, allow", "shop.group*, consume-group, allow",
-               "shop.tx, produce-transaction, allow"],
+               "shop.tx, produce-transaction, allow", "shop.group*, admin-group, allow"],
     "metered*": ["*, produce, allow", "*, consume, allow"],
 }
 # A bucket holds one second of its rate, so a first call is throttled exactly if it counts more bytes than this.

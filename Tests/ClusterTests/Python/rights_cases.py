@@ -172,9 +172,10 @@ def queues():
     yield rpc(row + "GetGroupSettings", dict(group="billing"))
     yield rpc(row + "AlterGroupSettings", dict(group="idle", settings={"share.delivery.count.limit": "3"}), group="idle")
 
+    limit = {"share.delivery.count.limit": "7"}
     naming, dead_letters = "to name a dead-letter topic", {"errors.deadletterqueue.topic.name": "dead"}
-    idle = dict(group="idle", names={naming: "dead"}, prepare=lambda: create("idle", reset_settings=list(dead_letters)))
-    for settings, meets in [({}, []), (dead_letters, [naming])]:
+    idle = dict(group="idle", names={naming: "dead"}, prepare=lambda: create("idle", reset_settings=[*dead_letters, *limit]))
+    for settings, meets in [(limit, []), (dead_letters, [naming])]:
         yield rpc(row + "CreateQueue", dict(name="idle", topics=["orders"], settings=settings), meets=meets, **idle)
         yield route("PUT /queues/{queue}", body=dict(topics=["orders"], settings=settings), meets=meets, **idle)
     yield rpc(row + "AlterGroupSettings", dict(group="idle", settings=dead_letters), meets=[naming, f"for the queue's topics, {naming}"], **idle)

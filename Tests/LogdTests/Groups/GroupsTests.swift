@@ -32,6 +32,7 @@ import Testing
 
   private static let policy = """
     p, ann, billing, consume
+    p, ann, billing, admin-group
     p, ann, orders, consume
     p, ann, orders, produce
     p, ann, t, produce
@@ -206,7 +207,7 @@ import Testing
       let errors: [BrokerError?] = try await node.administer(as: node.ann) {
         $0.deleteExisting(["other", "billing"], as: node.broker.longWork.request(of: node.ann), $1)
       }
-      #expect(errors.map { $0?.description } == ["ann not permitted to consume to other", nil])
+      #expect(errors.map { $0?.description } == ["ann not permitted to admin to other", nil])
       let operations = [
         "delete offsets of group billing in orders", "delete group billing",
         "delete group billing",

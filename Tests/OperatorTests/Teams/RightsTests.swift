@@ -59,7 +59,7 @@ import Yams
       model: SourceFile(name: "model", text: file("acl-model.conf")),
       policy: SourceFile(name: "policy", text: file("acl-policy.csv")))
     #expect(policy.warnings == [])
-    return policy.decide(subject: Subject(user), object: Object(name), action: action, kind: kind).isAllowed
+    return policy.decide(subject: Subject(user), object: Object(named: name), action: action, kind: kind).isAllowed
   }
 
   @Test("a denial wins over the user's rules and the log's, also where grants overlap", arguments: [false, true])
@@ -75,6 +75,38 @@ import Yams
       try [Authorization.Action.produce, .consume].map { try may("shop/till", $0, name) }
     }
     #expect(allowed == [[true, true], [false, false], [false, true]])
+  }
+
+  @Test("a denial of the topic log denies no other, and is written so that servers of 0.6.0 follow it")
+  func deniedLog() async throws {
+    makeUser("all", in: "default", [["topics": ["*"]]])
+    cluster.edit(.progLogUser, "all", in: "default") { $0["spec"]?["deny"] = [["topics": ["log"]]] }
+    try await settle()
+    #expect(try !may("default/all", .consume, "log") && may("default/all", .consume, "orders"))
+    // They know the topic only as `*`.
+    #expect(try !may("default/all", .consume, "*"))
+  }
+
+  @Test("a user that does more than read controls its own groups, and no topic by that")
+  func groupControl() async throws {
+    let guest: JSONValue = ["subject": "shop/till", "object": "shop.floor.a", "actions": ["consume"]]
+    apply(
+      ["acl": ["rules": [guest]]], grants: [("shop", "shop."), ("floor", "shop.floor."), ("shop", "shop.floor.sales.")])
+    makeUser("till", [["topics": ["shop.orders"]]])
+    makeUser("named", [["topics": ["shop.*"], "groups": ["shop.mail"]]])
+    makeUser("reader", [["topics": ["shop.*"], "actions": ["consume"]]])
+    makeUser("worker", [["topics": ["shop.*"], "groups": ["shop.mail"], "actions": ["consume"]]])
+    makeUser("writer", [["topics": ["shop.*"], "actions": ["produce"]]])
+    try await settle()
+    let names = ["shop.mail", "shop.orders", "shop.floor.a", "shop.floor.sales.a", "pay.a"]
+    let controlled = [
+      "till": ["shop.mail", "shop.orders", "shop.floor.sales.a"], "named": ["shop.mail"], "reader": [], "worker": [],
+      "writer": [],
+    ]
+    for (user, groups) in controlled {
+      #expect(try names.filter { try may("shop/\(user)", .admin, $0, .group) } == groups, "\(user)")
+      #expect(try names.filter { try may("shop/\(user)", .admin, $0) } == [], "\(user)")
+    }
   }
 
   // MARK: Certificates
@@ -234,15 +266,15 @@ import Yams
   @Test("one team's rules do not displace another's, and may use what the others leave")
   func budget() async throws {
     apply(grants: [("big", "big."), ("shop", "shop.")])
-    // 64 topics with two actions take about 16 KiB, so 40 such users are more than all may have.
+    // 64 topics with two actions take about 16 KiB, so 50 such users are more than all may have.
     let topics = JSONValue.array((0..<64).map { .string("big.\($0).\(String(repeating: "x", count: 90))") })
-    for number in 10..<50 { makeUser("u\(number)", in: "big", [["topics": topics]]) }
+    for number in 10..<60 { makeUser("u\(number)", in: "big", [["topics": topics]]) }
     makeUser(
       "till", skew: 1,
       [["topics": .array((0..<64).map { .string("shop.\($0).\(String(repeating: "x", count: 200))") })]])
     let teams = try #require(try await subject.assessment.valid).situation.builder.inputs.teams
     #expect(teams.accepted.contains { $0.subject == "shop/till" })
-    #expect((20..<40).contains(teams.accepted.count) && teams.refused.values.allSatisfy { $0.reason == .tooManyRules })
+    #expect((30..<50).contains(teams.accepted.count) && teams.refused.values.allSatisfy { $0.reason == .tooManyRules })
     #expect(
       AccessRules(rules: [], users: [], teamUsers: teams.accepted, header: "").policy.utf8.count <= RuleBudget.total)
   }

@@ -4,7 +4,6 @@ package import Certificates
 package import ConfigFiles
 import CoreMetrics
 import FoundationEssentials
-import LogFormat
 package import Logging
 package import NIOCore
 package import ReplicatedState
@@ -210,12 +209,5 @@ extension AccessPolicy {
     for warning in warnings {
       logger.warning("a rule may not work as intended", metadata: ["rule": "\(warning)"])
     }
-  }
-}
-
-extension Object {
-  /// Rules of before there were topics are about `*`, which is the log that was there.
-  init(topic: String) {
-    self = topic == TopicName.log.rawValue ? .log : Object(topic)
   }
 }

@@ -11,7 +11,7 @@ import Synchronization
 
 extension Right.Rule {
   /// The policy file calls the cluster `*`, as it calls topic `log`.
-  fileprivate func object(_ name: String) -> Object { resource == .cluster ? .log : Object(topic: name) }
+  fileprivate func object(_ name: String) -> Object { resource == .cluster ? .log : Object(named: name) }
 
   fileprivate var objectKind: ObjectKind {
     resource == .group ? .group : resource == .transactionalID ? .transactionalID : .topic
@@ -178,6 +178,7 @@ package final class Gate: Sendable {
       default: continue
       }
     }
+    if !isAllowed, isMonitoringDenied(rule, on: name, to: identity) { return (false, "the policy file denies monitor") }
     return (isAllowed, isAllowed ? "allowed by the policy file" : "no ACL and no line of the policy file allows it")
   }
 
@@ -216,6 +217,13 @@ package final class Gate: Sendable {
         of: user, aliases: aliases, host: host, to: operation, on: type, type == .cluster ? ACL.clusterName : name)
       return found == .deny && access?.isSuperUser(identity) == true ? nil : found
     }
+    // A denial of `monitor` wins over an ACL that only shows. A client that reads or writes still needs to see.
+    if isMonitoringDenied(rule, on: name, to: identity), permission(to: rule.operation, on: rule.resource) != .deny,
+      rule.resource == .cluster
+        || ![.read, .write].contains(where: { permission(to: $0, on: rule.resource) == .allow })
+    {
+      return nil
+    }
     switch rule.alternative {
     case .onCluster(let operation) where permission(to: operation, on: .cluster) == .allow: return .allow
     case .writeToAnyTopic where acls.allowsOnAny(.topic, .write, to: user, aliases: aliases, host: host): return .allow
@@ -225,6 +233,11 @@ package final class Gate: Sendable {
         ?? (permission(to: rule.operation, on: rule.resource) == .deny ? .deny : nil)
     default: return permission(to: rule.operation, on: rule.resource)
     }
+  }
+
+  private func isMonitoringDenied(_ rule: Right.Rule, on name: String, to identity: Identity) -> Bool {
+    rule.actions.contains(.monitor)
+      && access?.policy?.current.denies(identity.subject, rule.object(name), .monitor) == true
   }
 
   /// Why the certificate of a caller is no longer accepted, which is counted; nil if it is.

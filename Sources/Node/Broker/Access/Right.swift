@@ -110,9 +110,9 @@ package enum Right: CaseIterable, Sendable {
     case .placeTopic: Rule(.topic, .alter, or: .onlyAlterCluster, file: .admin)
     case .useGroup: Rule(.group, .read, file: .consume)
     case .seeGroup: Rule(.group, .describe, file: .consume, also: .monitor)
-    case .deleteGroup: Rule(.group, .delete, file: .consume)
+    case .deleteGroup: Rule(.group, .delete, file: .admin)
     case .seeGroupSettings: Rule(.group, .describeConfigs, file: .consume, also: .monitor)
-    case .changeGroupSettings: Rule(.group, .alterConfigs, file: .consume)
+    case .changeGroupSettings: Rule(.group, .alterConfigs, file: .admin)
     case .findGroupCoordinator: Rule(.group, .describe, file: .consume, also: .anyLine)
     case .useTransactionalID: Rule(.transactionalID, .write, file: .produce)
     case .seeTransactionalID: Rule(.transactionalID, .describe, file: .produce, also: .any)
@@ -148,11 +148,11 @@ extension Right.Rule {
   /// The rule for one of Kafka's operations, as answers list those that a caller is authorized for (KIP-430).
   init(listing operation: ACL.Operation, on resource: ACL.ResourceType) {
     switch (resource, operation) {
-    case (.topic, .read): self.init(resource, operation, file: .consume)
+    case (.topic, .read), (.group, .read): self.init(resource, operation, file: .consume)
     case (.topic, .write): self.init(resource, operation, file: .produce)
     case (.topic, .describe), (.topic, .describeConfigs): self.init(resource, operation, file: .consume, also: .any)
     case (.group, .describe): self = Right.seeGroup.rule
-    case (.group, _): self.init(resource, operation, file: .consume)
+    case (.group, .describeConfigs): self = Right.seeGroupSettings.rule
     case (.cluster, .describe), (.cluster, .describeConfigs), (.cluster, .idempotentWrite):
       self.init(resource, operation, file: .admin, also: .anyLine)
     default: self.init(resource, operation, file: .admin)

@@ -7,7 +7,7 @@ import NIOCore
 import ReplicaInterface
 import ReplicatedState
 
-/// Consumer groups and their offsets. A group needs `consume` or `consume-group`, and an offset `consume` on its topic too.
+/// Consumer groups and their offsets. Using a group needs `consume`, deleting it `admin`, and an offset `consume` on its topic too.
 ///
 /// A request first waits for the coordinator, and then acts through a ``GroupHandle`` or a ``GroupAdmin``. Between the two, a
 /// handler drops a request whose client has left.

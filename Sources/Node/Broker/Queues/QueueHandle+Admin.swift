@@ -37,6 +37,10 @@ extension QueueHandle {
 
   /// Creates a queue with ``GroupSettings/ofNewQueue``, or adds the topics and the edits to the one that exists.
   package func create(topics: [String], edits: [String: String?], completion: @escaping Completion) {
+    // Workers often repeat the creation when they start, and need no more than their own permissions if it changes nothing.
+    if !gate.allows(.changeGroupSettings, on: name, to: caller), isSetUp(on: topics, with: edits) {
+      return completion(nil)
+    }
     func wanted() throws(BrokerError) -> GroupSettings { try settingsOfCreation(topics: topics, edits: edits) }
     let first: GroupSettings
     do throws(BrokerError) { first = try wanted() } catch { return completion(gate.tailor(error, to: caller)) }
@@ -51,6 +55,12 @@ extension QueueHandle {
         ]
       }
     }
+  }
+
+  /// Whether the queue has these settings and these topics, which the caller may read.
+  private func isSetUp(on wanted: [String], with edits: [String: String?]) -> Bool {
+    exists && !wanted.isEmpty && (try? settings.editing(edits))?.stored == settings.stored
+      && Set(wanted).isSubset(of: topics.map(\.name.rawValue).filter { gate.allows(.readTopic, on: $0, to: caller) })
   }
 
   /// Changes the settings of a group of any type, which need not exist.

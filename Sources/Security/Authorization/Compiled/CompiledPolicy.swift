@@ -9,19 +9,19 @@ struct CompiledPolicy: Sendable {
   /// then an alternative that names a field cannot hold.
   private let decidesWithoutLines: Bool
 
-  init(_ model: AccessModel, _ policy: PolicyFile, file: String) throws(PolicyError) {
+  init(_ model: AccessModel, rules: [PolicyRule], links: [RoleLink], file: String) throws(PolicyError) {
     var table = SymbolTable()
     var compiler = CheckCompiler()
     let checks = model.tests.map { compiler.check(of: $0, &table) }
     var lines = LineTable(width: model.policy.count, patternTests: compiler.patternTests)
-    for rule in policy.rules { try lines.append(rule, &table, file: file) }
+    for rule in rules { try lines.append(rule, &table, file: file) }
     var resolved: [Program.Check] = []
     for check in checks { resolved.append(try compiler.resolve(check, &lines, file: file)) }
-    let links = policy.links.map { (member: table.insert($0.member), role: table.insert($0.role), line: $0.line) }
+    let links = links.map { (member: table.insert($0.member), role: table.insert($0.role), line: $0.line) }
     roles = try RoleGraph(links, symbols: table.count, file: file)
     symbols = table
     effect = model.effect
-    decidesWithoutLines = policy.rules.isEmpty || !model.tests.contains(where: \.isOfPolicy)
+    decidesWithoutLines = rules.isEmpty || !model.tests.contains(where: \.isOfPolicy)
     var used = model.matcher.alternatives
     if decidesWithoutLines { used.removeAll { $0.tests.contains { model.tests[$0].isOfPolicy } } }
     alternatives = used.map { Alternative($0, model: model, checks: resolved, lines: lines) }

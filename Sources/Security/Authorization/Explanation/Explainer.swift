@@ -13,21 +13,19 @@ struct Explainer {
     var paths: [Explanation.RolePath] = []
   }
 
-  init(policy: AccessPolicy, subject: Subject, object: Object, action: Action) {
-    model = policy.model
-    rules = policy.rules
-    roles = RoleNames(policy.links)
+  init(model: AccessModel, rules: [PolicyRule], roles: RoleNames, subject: Subject, object: Object, action: Action) {
+    self.model = model
+    self.rules = rules
+    self.roles = roles
     values = [subject.text, object.text, action.text]
   }
 
-  func explain(_ decision: Decision) -> Explanation {
-    if case .line(let number) = decision.reason, let rule = rules.first(where: { $0.line == number }) {
-      let finding = find(model.matcher, rule)
-      return Explanation(
-        decision: decision, decidingLine: line(rule, finding.reasons), roles: finding.paths, nearest: [])
+  /// nil: this reading of the line does not match the request.
+  func explain(_ decision: Decision, by written: PolicyRule) -> Explanation? {
+    let findings = rules.lazy.filter { $0.line == written.line }.map { find(model.matcher, $0) }
+    return findings.first(where: \.holds).map {
+      Explanation(decision: decision, decidingLine: line(written, $0.reasons), roles: $0.paths, nearest: [])
     }
-    if decision.isAllowed { return Explanation(decision: decision, decidingLine: nil, roles: [], nearest: []) }
-    return Explanation(decision: decision, decidingLine: nil, roles: [], nearest: nearest())
   }
 
   private func line(_ rule: PolicyRule, _ reasons: [String]) -> Explanation.Line {
@@ -35,7 +33,7 @@ struct Explainer {
   }
 
   /// Lines that would have allowed, the nearest first; of equally near ones those that count first.
-  private func nearest() -> [Explanation.Line] {
+  func nearest() -> [Explanation.Line] {
     let found = rules.enumerated().filter(\.element.isAllow).map { place, rule in
       (place: place, rule: rule, reasons: find(model.matcher, rule).reasons)
     }
@@ -161,14 +159,26 @@ extension AccessPolicy {
   /// Decides as `decide` does, but looks at every line, and says why. A narrow action is decided as the server decides it:
   /// together with the action that includes it.
   package func explain(subject: Subject, object: Object, action: Action) -> Explanation {
-    if let (broad, kind) = action.broadened {
-      let decision = decide(subject: subject, object: object, action: broad, kind: kind)
-      let isByBroad = decision == decide(subject: subject, object: object, action: broad)
-      let asked = isByBroad && (decision.reason != .noLine || !hasNarrowActions) ? broad : action
-      return Explainer(policy: self, subject: subject, object: object, action: asked).explain(decision)
+    let (broad, kind) = action.broadened.map { ($0, Optional($1)) } ?? (action, nil)
+    let decision =
+      kind.map { decide(subject: subject, object: object, action: broad, kind: $0) }
+      ?? decide(subject: subject, object: object, action: action)
+    let roles = RoleNames(links)
+    func explainer(_ action: Action, _ denials: Denials? = nil) -> Explainer {
+      Explainer(
+        model: denials?.model ?? model, rules: denials?.rules ?? rules, roles: roles, subject: subject,
+        object: denials == nil ? object : object.inDenials, action: action)
     }
-    let explainer = Explainer(policy: self, subject: subject, object: object, action: action)
-    return explainer.explain(decide(subject: subject, object: object, action: action))
+    if let rule = rules.first(where: { decision.reason == .line($0.line) }) {
+      // A denial of using a group also denies administering it.
+      for asked in [broad, action, .consume, .consumeGroup] {
+        for reading in [nil] + denials {
+          if let found = explainer(asked, reading).explain(decision, by: rule) { return found }
+        }
+      }
+    }
+    let nearest = decision.isAllowed ? [] : explainer(hasNarrowActions ? action : broad).nearest()
+    return Explanation(decision: decision, decidingLine: nil, roles: [], nearest: nearest)
   }
 }
 

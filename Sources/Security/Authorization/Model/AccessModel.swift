@@ -10,9 +10,9 @@ struct AccessModel: Sendable {
   /// The names of a policy line's fields.
   let policy: [String]
   let hasRoles: Bool
-  let effect: PolicyEffect
-  let matcher: Condition
-  let tests: [Test]
+  var effect: PolicyEffect
+  var matcher: Condition
+  var tests: [Test]
 
   /// The field that says `allow` or `deny`. Without one, every line allows.
   let effectIndex: Int?

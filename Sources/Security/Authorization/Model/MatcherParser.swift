@@ -159,7 +159,7 @@ struct MatcherParser {
 
   private mutating func call(of name: String) throws(PolicyError) -> Test.Kind {
     let isRole = name == "g"
-    let pattern = Pattern.Kind(rawValue: name)
+    let pattern = Pattern.Kind.functions.first { $0.rawValue == name }
     if isRole, !hasRoles {
       throw error("g is used, but the model defines no roles", "add a section [role_definition] with g = _, _")
     }
@@ -194,7 +194,7 @@ struct MatcherParser {
   }
 
   private func unknownFunction(_ name: String) -> PolicyError {
-    let known = "g, \(Pattern.Kind.allCases.map(\.rawValue).joined(separator: ", "))"
+    let known = "g, \(Pattern.Kind.functions.map(\.rawValue).joined(separator: ", "))"
     if name.first == "g", !name.dropFirst().isEmpty, name.dropFirst().allSatisfy(\.isNumber) {
       return error("'\(name)' is an additional role definition", "only g is supported")
     }

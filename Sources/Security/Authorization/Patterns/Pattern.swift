@@ -1,11 +1,15 @@
 /// A pattern that was compiled: what `keyMatch`, `keyMatch2` and `globMatch` compare a value with.
 /// All three come down to the same few elements.
 struct Pattern: Sendable, Equatable {
-  /// casbin's functions.
-  enum Kind: String, Sendable, CaseIterable, Hashable {
+  enum Kind: String, Sendable, Hashable {
     case keyMatch
     case keyMatch2
     case globMatch
+    /// Each `*` stands for any text. Every field of a denial is also read in this way.
+    case stars
+
+    /// casbin's functions, which a matcher can call.
+    static let functions: [Kind] = [.keyMatch, .keyMatch2, .globMatch]
   }
 
   enum Element: Sendable, Equatable {
@@ -46,6 +50,9 @@ struct Pattern: Sendable, Equatable {
       var compiler = GlobCompiler()
       choices = try compiler.compile(text)
       classes = compiler.classes
+    case .stars:
+      choices = [text.utf8.map { $0 == Byte.star ? .everything : .byte($0) }]
+      classes = []
     }
   }
 

@@ -1,6 +1,5 @@
-/// Looks for lines that cannot have an effect. What somebody believes to be denied must not be allowed in silence, so that a denial
-/// among them is an error where it is about `*`, and so plainly meant for this log. Any other object may be that of a system that
-/// shares the file. What somebody believes to be allowed is denied, which they will see.
+/// Looks for lines that cannot have an effect. What somebody believes to be denied must not be allowed in silence, so a denial
+/// among them is an error. What somebody believes to be allowed is denied, which they will see.
 struct EffectCheck {
   let model: AccessModel
   let policyName: String
@@ -10,26 +9,40 @@ struct EffectCheck {
   func warnings() throws(PolicyError) -> [PolicyWarning] {
     var warnings = PolicyWarnings()
     let reach = RuleReach(model: model, links: links)
-    let objects = field(comparedWith: .object).map { ObjectAdvice(field: $0, model: model, rules: rules, reach: reach) }
+    let denials = DenialReader(model: model, links: links)
+    let objects = model.field(comparedWith: .object).map {
+      ObjectAdvice(field: $0, model: model, rules: rules, reach: reach)
+    }
     // Where all is allowed that no line denies, the others are but notes.
     for rule in rules where !rule.isAllow || model.effect != .denyOverride {
-      if let miss = reach.miss(of: rule) {
-        let place = error(on: miss, of: rule, objects)
-        if !rule.isAllow, miss == .action, reach.namesLog(rule) { throw place }
-        warnings.add(.neverAsked(miss, isAllow: rule.isAllow), place)
-      } else if !rule.isAllow, model.effect == .allowOverride {
+      if rule.isAllow, let miss = reach.miss(of: rule) {
+        warnings.add(.neverAsked(miss), error(on: miss, of: rule, objects))
+      } else if !rule.isAllow, denials.hasUnknownAction(rule) {
         let place = error(
-          rule, at: model.effectIndex,
-          "the line denies nothing, because the model's effect only considers what is allowed",
-          "write e = \(PolicyEffect.allowAndNoDeny.rawValue)")
-        if reach.reachesLog(rule) { throw place }
-        warnings.add(.ignoredDenial, place)
+          rule, at: model.field(comparedWith: .action), "the action is unknown, so the line stands for every action",
+          Self.actionAdvice)
+        // One slip of the pen must not shut a subject out of everything.
+        if reach.namesLog(rule) { throw place }
+        warnings.add(.unknownDeniedAction, place)
+      } else if !rule.isAllow, [.action, .everything].contains(denials.reach.miss(of: rule)), !selectsLines {
+        throw error(
+          rule, at: nil, "the line denies nobody anything, because the matcher holds for no call with it",
+          "compare the line with the matcher, or remove it")
       } else if let place = textAfterStar(in: rule) {
         warnings.add(.textAfterStar, place)
       }
     }
     try checkLinks(&warnings)
     return warnings.all
+  }
+
+  private static let actionAdvice =
+    "write \(Action.known.map(\.text).joined(separator: ", or ")), each on a line of its own"
+
+  /// Whether the matcher picks lines by a field of its own, as in `p.system == 'log'`. The others are then meant for another system.
+  private var selectsLines: Bool {
+    let usual = (RequestField.allCases.map(model.field(comparedWith:)) + [model.effectIndex]).compactMap(\.self)
+    return model.tests.flatMap(\.operands).contains { $0.isOfPolicy && !usual.map(Operand.policy).contains($0) }
   }
 
   /// `*.orders` looks narrow, and matches every name.
@@ -46,14 +59,15 @@ struct EffectCheck {
     return nil
   }
 
-  // MARK: Lines that no request matches
+  // MARK: Permissions that no request matches
 
   private func error(on miss: RuleMiss, of rule: PolicyRule, _ objects: ObjectAdvice?) -> PolicyError {
-    let loss = rule.isAllow ? "allows nobody anything" : "denies nobody anything"
+    let loss = "allows nobody anything"
     switch miss {
     case .subject:
       return error(
-        rule, at: field(comparedWith: .subject), "the line \(loss), because '*' is a name here, and no client has it",
+        rule, at: model.field(comparedWith: .subject),
+        "the line \(loss), because '*' is a name here, and no client has it",
         "name the client, or a role that all clients have")
     case .object:
       guard let objects else { return error(on: .everything, of: rule, nil) }
@@ -61,19 +75,13 @@ struct EffectCheck {
       return error(rule, at: objects.field, "the line \(loss), because \(cause)", advice)
     case .action:
       return error(
-        rule, at: field(comparedWith: .action), "the line \(loss), for no call needs this action",
-        "write \(Action.known.map(\.text).joined(separator: ", or ")), each on a line of its own")
+        rule, at: model.field(comparedWith: .action), "the line \(loss), for no call needs this action",
+        Self.actionAdvice)
     case .everything:
       return error(
         rule, at: nil, "the line \(loss), because the matcher holds for no call with it",
         "compare the line with the matcher; leave it if the file is shared with another system")
     }
-  }
-
-  /// The field that the matcher compares with a value of the request.
-  private func field(comparedWith value: RequestField) -> Int? {
-    let test = model.tests.first { $0.isOfPolicy && $0.operands.contains(.request(value)) }
-    return test?.operands.lazy.compactMap { if case .policy(let number) = $0 { number } else { nil } }.first
   }
 
   private func error(_ rule: PolicyRule, at field: Int?, _ problem: String, _ advice: String) -> PolicyError {

@@ -1,5 +1,5 @@
 /// Says why no call asks about the object of a line, and what to do about it. Advice is followed as it is given, so it
-/// must not grant more than the line was meant to, nor take a denial away.
+/// must not grant more than the line was meant to.
 struct ObjectAdvice {
   /// Makes `shop.*` a prefix and leaves `*` a name. With `keyMatch` alone, each line for the topic `log` would apply to
   /// all topics.
@@ -31,23 +31,15 @@ struct ObjectAdvice {
     if object == Object.logTopic {
       return ("the topic \(Object.logTopic) is called \(Object.log) in rules", adviceForLog(rule))
     }
-    if object.utf8.contains(Byte.star) {
-      let each = "write a line for each name"
-      return (
-        "the matcher takes '\(object)' as a name, not as a pattern",
-        offersPrefixes ? "\(each), or replace \(comparison) in the model with \(prefixTest)" : each
-      )
-    }
+    let each = "write a line for each name"
     return (
-      "admin is for topics, and no topic can be called '\(object)'",
-      "name a topic, in letters, digits, '.', '_' and '-'; groups need consume, and transactional IDs produce"
+      "the matcher takes '\(object)' as a name, not as a pattern",
+      offersPrefixes ? "\(each), or replace \(comparison) in the model with \(prefixTest)" : each
     )
   }
 
   private func adviceForLog(_ rule: PolicyRule) -> String {
-    var fields = rule.fields
-    fields[field] = Object.log.text
-    let changed = PolicyRule(line: rule.line, fields: fields, columns: rule.columns, isAllow: rule.isAllow)
+    let changed = rule.replacing(field, with: Object.log.text)
     let hasOthers = reach.reachesOtherObjects(changed)
     let hasCluster = reach.reachesLog(changed, by: [.admin])
     guard hasOthers || hasCluster else { return "write \(Object.log)" }

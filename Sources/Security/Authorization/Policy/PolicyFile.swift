@@ -155,13 +155,19 @@ struct PolicyFile: Sendable {
 struct PolicyRule: Sendable, Equatable {
   let line: Int
   /// The values of the fields that the model defines, in its order.
-  let fields: [String]
+  var fields: [String]
   /// Where each of them begins in its line, in characters, counted from 1.
   let columns: [Int]
   let isAllow: Bool
 
   /// As the file has it, but for blanks.
   var text: String { CSVLine.text(["p"] + fields) }
+
+  func replacing(_ field: Int, with value: String) -> PolicyRule {
+    var changed = self
+    changed.fields[field] = value
+    return changed
+  }
 }
 
 /// A `g` line: who has a role. A role may have roles itself.

@@ -1,15 +1,12 @@
 /// Finds lines that no call of a client can match, whoever it is: what they grant nobody gets, and what they deny is not denied.
-///
-/// The server asks about `*` and about topics and the subjects of Protobuf files with every action, about groups with `consume`, and about transactional
-/// IDs with `produce`.
 struct RuleReach {
   /// A value of a request, as far as it is known before there is one.
   private enum Value {
     case anything
     /// The name of a client. None is called `*`.
     case client
-    /// An object other than `*`, with the test that its name passes.
-    case object(canBeCalled: (String) -> Bool)
+    /// An object other than `*`.
+    case object
     case text(String)
 
     static var log: Value { .text(Object.log.text) }
@@ -31,7 +28,7 @@ struct RuleReach {
 
   func miss(of rule: PolicyRule) -> RuleMiss? {
     func isCalled(by subject: Value) -> Bool {
-      mayMatch(rule, subject, .log, Value.knownActions) || mayMatchOtherObjects(rule, subject)
+      mayMatch(rule, subject, .log, Value.knownActions) || mayMatch(rule, subject, .object, Value.knownActions)
     }
     if isCalled(by: .client) { return nil }
     if isCalled(by: .anything) { return .subject }
@@ -40,23 +37,15 @@ struct RuleReach {
   }
 
   /// Whether a client's call about `*` can match the line.
-  func reachesLog(_ rule: PolicyRule, by actions: [Action] = Action.known + Action.narrow) -> Bool {
+  func reachesLog(_ rule: PolicyRule, by actions: [Action]) -> Bool {
     mayMatch(rule, .client, .log, actions.map { .text($0.text) })
   }
 
   /// Whether a client's call about a topic other than `log`, a group or a transactional ID can match the line.
-  func reachesOtherObjects(_ rule: PolicyRule) -> Bool { mayMatchOtherObjects(rule, .client) }
+  func reachesOtherObjects(_ rule: PolicyRule) -> Bool { mayMatch(rule, .client, .object, Value.knownActions) }
 
   /// Whether the line is about `*`, whatever its subject and action are.
   func namesLog(_ rule: PolicyRule) -> Bool { mayMatch(rule, .anything, .log, [.anything]) }
-
-  private func mayMatchOtherObjects(_ rule: PolicyRule, _ subject: Value) -> Bool {
-    let onAnyName: [Value] = ([Action.produce, .consume, .monitor] + Action.narrow).map { .text($0.text) }
-    return mayMatch(rule, subject, .object(canBeCalled: Object.isPlainName), onAnyName)
-      || mayMatch(
-        rule, subject, .object(canBeCalled: { Object.isTopicName($0) || $0.hasSuffix(".proto") }),
-        [.text(Action.admin.text)])
-  }
 
   private func mayMatch(_ rule: PolicyRule, _ subject: Value, _ object: Value, _ actions: [Value]) -> Bool {
     actions.contains { holds(matcher, rule, [subject, object, $0]) != false }
@@ -119,7 +108,7 @@ struct RuleReach {
   private func matches(_ value: Value, _ pattern: Pattern) -> Bool? {
     switch value {
     case .text(let text): pattern.matches(text.utf8.span)
-    case .object(let canBeCalled): pattern.literals?.contains(where: canBeCalled) == false ? false : nil
+    case .object: pattern.literals?.contains(where: Object.isPlainName) == false ? false : nil
     case .anything, .client: nil
     }
   }
@@ -128,8 +117,7 @@ struct RuleReach {
     switch (left, right) {
     case (.text(let left), .text(let right)): left.isSame(as: right)
     case (.client, .text(Object.log.text)), (.text(Object.log.text), .client): false
-    case (.object(let canBeCalled), .text(let text)), (.text(let text), .object(let canBeCalled)):
-      canBeCalled(text) ? nil : false
+    case (.object, .text(let text)), (.text(let text), .object): Object.isPlainName(text) ? nil : false
     default: nil
     }
   }
@@ -139,15 +127,4 @@ extension Object {
   /// Whether a topic, a group or a transactional ID is asked about by this name. Kafka lets the last two have a `*`,
   /// but in a policy it is meant as a pattern.
   fileprivate static func isPlainName(_ text: String) -> Bool { text != logTopic && !text.utf8.contains(Byte.star) }
-
-  /// By the characters that Kafka allows in the name of a topic.
-  fileprivate static func isTopicName(_ text: String) -> Bool {
-    isPlainName(text)
-      && text.unicodeScalars.allSatisfy {
-        switch $0 {
-        case "a"..."z", "A"..."Z", "0"..."9", ".", "_", "-": true
-        default: false
-        }
-      }
-  }
 }

@@ -70,13 +70,25 @@ package struct Subject: Sendable, Hashable, CustomStringConvertible {
 /// The target of a request: a topic, a group or a transactional ID by its name, or `*`.
 package struct Object: Sendable, Hashable, CustomStringConvertible {
   package let text: String
+  private var isNamedLog = false
 
   package init(_ text: String) { self.text = text }
 
+  /// A topic, a group or a transactional ID. Permissions of before there were topics are about `*`, which is the log that was there.
+  package init(named name: String) {
+    isNamedLog = name == Self.logTopic
+    text = isNamedLog ? Self.log.text : name
+  }
+
+  /// Denials tell the name `log` from the cluster.
+  var inDenials: Object { isNamedLog ? Object(Self.logTopic) : self }
+
   /// The topic `log`, and with `admin` the cluster. It is this literal in proglog's policies and no pattern there.
   package static let log = Object("*")
-  /// The one name that the server never asks about: it asks about `*` instead.
+  /// The one name that no permission can have: it is `*` there.
   package static let logTopic = "log"
+
+  package func hash(into hasher: inout Hasher) { hasher.combine(text) }
 
   package var description: String { text }
 
