@@ -33,6 +33,7 @@ struct ClusterViewTests {
     report.members = members
     report.configurationIndex = 17
     report.isConfigurationCommitted = true
+    report.tls = NodeTLSReport(peerAuthorities: [], serverAuthorities: [], peerCertificate: "", serverCertificate: "")
     change(&report)
     return report
   }
@@ -80,6 +81,15 @@ struct ClusterViewTests {
       try answer(report("b", [], leader: "a", lastIndex: 4850)),
     ])
     #expect(view.text.contains(" 4850  150  b:8400"))
+  }
+
+  @Test("a cluster without certificates says that it is open, and that is no problem")
+  func open() throws {
+    let view = ClusterView([
+      try answer(report("a", [member("a", isLeader: true)], state: .leader, leader: "a") { $0.tls = nil })
+    ])
+    #expect(view.text.hasSuffix("\nopen: anybody who reaches the cluster may read, change and delete everything\n"))
+    #expect(view.json.warnings?.count == 1 && view.problems.isEmpty)
   }
 
   @Test("the cluster's version is shown when there is something to say")

@@ -22,6 +22,8 @@ struct ClusterView {
     var source: String?
   }
 
+  private static let openWarning = "open: anybody who reaches the cluster may read, change and delete everything"
+
   /// `nil`: none of those that answered is in a cluster.
   let clusterID: String?
   /// Who leads, as far as anybody knows.
@@ -54,7 +56,9 @@ struct ClusterView {
     self.rows =
       (best?.members ?? []).map { Self.row($0, best: best, reports: reports) } + strangers.map(Self.row(stranger:))
     let reported = ClusterProblems(best: best, reports: reports)
-    self.warnings = ListenerReports(members: best?.members ?? [], reports: reports).warnings
+    self.warnings =
+      reports.contains { $0.tls == nil }
+      ? [Self.openWarning] : ListenerReports(members: best?.members ?? [], reports: reports).warnings
     self.hold = reported.retention?.holdInForce
     let problems = reported.list(now: Int64(Date.now.timeIntervalSince1970)) { Self.absence(of: $0, answers) }
     self.problems =

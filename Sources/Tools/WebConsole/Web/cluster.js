@@ -69,6 +69,7 @@ export function clusterView({ known, signal }) {
       problems.length > 0 && notice(health(known.state)[0] === "bad" ? "bad" : "warn", h("ul", null, problems.map((text) => h("li", null, format.sentence(text))))),
       state.cluster?.hold && notice("warn", `Retention and merges are on hold until ${format.time(Date.parse(state.cluster.hold.until))} ${format.zone}.`),
       members.length > 0 && servers(members),
+      ...(state.cluster?.warnings ?? []).map((text) => h("p", { class: "faint" }, format.sentence(text))),
       state.denial && h("p", { class: "faint" }, `The servers' state and settings are for administrators: ${state.denial}.`),
       h("div", { class: "plots" },
         plot("Records produced", "per second", [["your topics", rates("all records")]]),
