@@ -12,7 +12,7 @@ struct ListenerSetting: Hashable, Sendable {
     case keyFile = "key-file"
   }
 
-  /// Names and ports go along in gossip, which has little space. This many take 220 of its 512 bytes, without their hosts.
+  /// Each has a socket, and its own series of metrics.
   static let maximumCount = 10
   private static let maximumNameBytes = 15
 
@@ -79,8 +79,8 @@ extension ListenerSetting {
       throw UnusableValue(
         "its addresses are given twice", allowed: "keep one of advertise, one-address and addresses-file")
     }
-    if let text = fields[.advertise] { addresses = .own(try SettingType<HostPort>.address.parse(text)) }
-    if let text = fields[.oneAddress] { addresses = .shared(try SettingType<HostPort>.address.parse(text)) }
+    if let text = fields[.advertise] { addresses = .own(try SettingType<HostPort>.advertised.parse(text)) }
+    if let text = fields[.oneAddress] { addresses = .shared(try SettingType<HostPort>.advertised.parse(text)) }
     if let path = fields[.addressesFile] { addresses = .file(path) }
     switch (fields[.certificateFile], fields[.keyFile]) {
     case (let chain?, let key?): certificate = .init(chain: chain, key: key)

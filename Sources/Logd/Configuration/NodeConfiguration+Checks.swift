@@ -125,6 +125,13 @@ extension NodeConfiguration {
         problem: "without TLS, clients cannot be identified, so no rule would apply",
         allowed: "set --server-tls-cert-file and the other TLS files too, or omit the rules")
     }
+    if kafka.usersFile != nil, serverTLS == nil, !(isDevelopment && bindAddress.isLoopback) {
+      throw ConfigurationError(
+        origin: settings.origin(of: .kafkaUsersFile),
+        problem:
+          "without the node's certificates, passwords would guard Kafka's port while gRPC and HTTP are open to all",
+        allowed: Self.passwordAdvice)
+    }
     if serverTLS == nil, !bindAddress.isLoopback, !allowPlaintextOnNetwork {
       throw ConfigurationError(
         origin: settings.origin(of: .bindAddress),
@@ -170,11 +177,6 @@ extension NodeConfiguration {
         problem: "this node has no external Kafka port with TLS",
         allowed: "set --\(SettingKey.kafkaExternalPort.rawValue) and --\(SettingKey.serverCertificateFile.rawValue) too"
       )
-    }
-    if kafka.advertised?.port == 0 {
-      throw ConfigurationError(
-        origin: settings.origin(of: .kafkaAdvertise), problem: "clients cannot connect to port 0",
-        allowed: "write the port at which they reach this node")
     }
     try checkListeners(origin: settings.origin(of: .kafkaListener))
     if kafkaPort == nil, kafka.advertised != nil, !kafka.listeners.isEmpty {

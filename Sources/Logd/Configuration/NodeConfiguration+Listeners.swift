@@ -10,6 +10,10 @@ extension NodeConfiguration {
     return kafka.port ?? (isImplied ? KafkaSettings.usualPort : nil)
   }
 
+  static let passwordAdvice =
+    "set --server-tls-cert-file and the other TLS files, after which a listener may still have tls=false; "
+    + "to try logins on loopback, use --dev with --\(SettingKey.kafkaUsersFile.rawValue)"
+
   /// The security of a listener that does not choose its own.
   var usualKafkaSecurity: ListenerSecurity { security(usesTLS: nil, logins: nil) }
 
@@ -34,8 +38,12 @@ extension NodeConfiguration {
     return listeners + kafka.listeners.map(listener)
   }
 
-  /// A listener advertises this host unless it has another.
-  var advertisedHost: String { (advertiseRPCAddress ?? bindAddress).host }
+  /// The host at which others reach the gRPC API. A listener advertises it too, unless it has another.
+  var advertisedHost: String {
+    if let advertiseRPCAddress { return advertiseRPCAddress.host }
+    guard HostPort.fault(inAdvertised: bindAddress.host) != nil else { return bindAddress.host }
+    return advertiseGossipAddress?.host ?? machineHost ?? bindAddress.host
+  }
 
   private func listener(_ setting: ListenerSetting) -> KafkaListener {
     var listener = KafkaListener(
@@ -46,7 +54,7 @@ extension NodeConfiguration {
     return listener
   }
 
-  /// Without TLS, the users in the log do not count: anybody could add one over gRPC, and a port that is open stays so.
+  /// Without certificates there is a file only with `--dev`, which imitates logins.
   private var hasPasswords: Bool { serverTLS != nil || kafka.usersFile != nil }
 
   /// By default a listener takes the logins that the node can check, and is open only if there are none. A token can be
@@ -72,7 +80,7 @@ extension NodeConfiguration {
           origin: origin, problem: "two listeners have the name \(listener.name)",
           allowed: "give each its own")
       }
-      if let (problem, allowed) = faultInSecurity(of: listener) ?? faultInAddress(of: listener) {
+      if let (problem, allowed) = faultInSecurity(of: listener) {
         throw ConfigurationError(origin: origin, problem: "listener \(listener.name): \(problem)", allowed: allowed)
       }
     }
@@ -93,7 +101,7 @@ extension NodeConfiguration {
       return ("login=none cannot be combined with passwords or tokens", "give those clients another listener")
     }
     if security.logins.contains(.password), !hasPasswords {
-      return ("the node has no passwords", "set --\(SettingKey.kafkaUsersFile.rawValue), or set up TLS")
+      return ("passwords need the node's certificates", Self.passwordAdvice)
     }
     if security.logins.contains(.token), tokens.issuer == nil {
       return ("the node accepts no tokens", "set --token-issuer, --token-audience and --token-jwks too")
@@ -102,23 +110,6 @@ extension NodeConfiguration {
     return (
       "without TLS, anyone on the way to \(bindAddress.host) could read and change what its clients send",
       "set tls=true, or accept the risk with --\(SettingKey.allowPlaintextOnNetwork.rawValue)"
-    )
-  }
-
-  private func faultInAddress(of listener: KafkaListener) -> (problem: String, allowed: String)? {
-    let host: String
-    switch listener.addresses {
-    case .own(let address?), .shared(let address):
-      guard address.port != 0 else {
-        return ("clients cannot connect to port 0", "write the port at which they reach this node")
-      }
-      host = address.host
-    case .own(nil): host = advertisedHost
-    case .file: return nil
-    }
-    guard ["0.0.0.0", "::"].contains(host) else { return nil }
-    return (
-      "it would advertise \(host), which names no member", "set advertise=HOST:PORT to where clients reach this node"
     )
   }
 }

@@ -36,6 +36,8 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var opsPort = 8402
   /// Where clients reach this node's gRPC API; nil: where it listens.
   package var advertiseRPCAddress: HostPort?
+  /// The machine's address, which a node that listens on all of them advertises unless it is given another.
+  var machineHost: String?
   /// The file of member addresses for callers from other networks. If nil, they get the members' advertised addresses.
   package var clientAddressesFile: String?
   /// Begin a cluster of this node alone, if it has never been in one.

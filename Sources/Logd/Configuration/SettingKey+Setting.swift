@@ -35,7 +35,7 @@ extension SettingKey {
     case .opsPort: Setting(.port, \.opsPort, "Port of /livez /readyz /startupz /metrics.")
     case .advertiseRPCAddress:
       Setting(
-        .address, \.advertiseRPCAddress, default: "where it listens",
+        .advertised, \.advertiseRPCAddress, default: "where it listens",
         "Where members and clients reach the gRPC API; GetServers returns it.")
     case .clientAddressesFile:
       Setting(
@@ -71,14 +71,14 @@ extension SettingKey {
     case .membership:
       Setting(
         .choice("mode"), \.membership,
-        "auto: the leader adds every node it sees in gossip; managed: only 'logctl cluster' adds nodes.")
+        "auto: a node joins the cluster that it finds; managed: only 'logctl cluster' adds nodes.")
     case .gossipKeyringFile:
       Setting(
         .path, \.gossipKeyringFile,
         "Encrypt gossip with the keys in this file, a JSON list of Base64 strings, as in Serf.")
     case .advertiseGossipAddress:
       Setting(
-        .address, \.advertiseGossipAddress, default: "where it listens",
+        .advertised, \.advertiseGossipAddress, default: "where it listens",
         "Where other nodes reach this node's gossip.")
     case .serverCertificateFile:
       Setting(
@@ -161,7 +161,7 @@ extension SettingKey {
         "Port for Kafka's clients; 0 picks any free one.")
     case .kafkaAdvertise:
       Setting(
-        .address, \.kafka.advertised, default: "the host of the gRPC API", "Where Kafka's clients reach this node.")
+        .advertised, \.kafka.advertised, default: "the host of the gRPC API", "Where Kafka's clients reach this node.")
     case .kafkaListener:
       Setting(
         .listeners, \.kafka.listeners,
@@ -202,7 +202,9 @@ extension SettingKey {
         .count(1...TopicTable.maximumPartitionsOfTopic), \.kafka.partitionsOfNewTopics,
         "Create a topic with this many partitions when a Kafka client first names it.")
     case .kafkaUsersFile:
-      Setting(.path, \.kafka.usersFile, "Who may log in by SASL: YAML with \"users\", NAME: PASSWORD.")
+      Setting(
+        .path, \.kafka.usersFile, "Who may log in by SASL: YAML with \"users\", NAME: PASSWORD. It needs the TLS files."
+      )
     case .limitsFile:
       Setting(
         .path, \.limitsFile, "Limits on rates, partitions and bytes, by user and topic; see docs/operating/quotas.md.")

@@ -80,6 +80,17 @@ extension SettingType<HostPort> {
         return address
       }, text: \.description)
   }
+
+  /// An address that clients or other nodes are told.
+  static var advertised: Self {
+    Self(
+      placeholder: "host:port",
+      parse: { text throws(UnusableValue) in
+        let parsed = try address.parse(text)
+        guard let fault = parsed.advertisingFault else { return parsed }
+        throw UnusableValue("\"\(text)\" cannot be advertised: \(fault)", allowed: HostPort.advertisingAdvice)
+      }, text: \.description)
+  }
 }
 
 extension SettingType<[HostPort]> {

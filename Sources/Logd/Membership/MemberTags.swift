@@ -19,7 +19,7 @@ struct MemberTags: Hashable, Sendable {
     static let member = "member"
   }
 
-  /// The join request that the node's presence in gossip implies.
+  /// What the node asks the leader for. A leader of release 0.6.0 reads it from the tags.
   var request: JoinRequest
 
   init(_ request: JoinRequest) { self.request = request }
@@ -54,7 +54,7 @@ struct MemberTags: Hashable, Sendable {
     let name = tags[Key.id] ?? member
     guard NodeName.isValid(name),
       let life = tags[Key.life].flatMap(LogIncarnation.init(hexadecimal:)),
-      let address = tags[Key.address], HostPort(address).map({ $0.port != 0 }) == true,
+      let address = tags[Key.address], HostPort(address).map({ $0.advertisingFault == nil }) == true,
       let role = [Member.Role.voter, .learner].first(where: { Self.name($0) == tags[Key.role] })
     else { return nil }
     if let cluster = tags[Key.cluster], !ClusterID.isValid(cluster) { return nil }

@@ -240,7 +240,7 @@ class Requests(ClusterCase):
 
 class Teams(ClusterCase):
     size = 1
-    flags = ()
+    flags = ("--dev",)
     files = {"limits-file": "topics: {shop.*: {partitions: 2000}}", "kafka-users-file": "users: {ann: sesame}"}
 
     @staticmethod

@@ -36,7 +36,8 @@ import Testing
 
   @Test(
     arguments: [
-      ("", [:], "tls=false,login=none"), ("", [.kafkaUsersFile: "u"], "tls=false,login=password"),
+      ("", [:], "tls=false,login=none"),
+      ("", [.kafkaUsersFile: "u", .development: "true"], "tls=false,login=password"),
       ("", tls, "tls=true,login=certificate+password"), ("", tokens, "tls=true,login=certificate+password+token"),
       ("tls=false", tokens, "tls=false,login=password"),
       ("login=none+certificate", tls, "tls=true,login=certificate+none"),
@@ -45,6 +46,18 @@ import Testing
     fields: String, others: [SettingKey: String], security: String
   ) throws {
     #expect(try listeners("name=a,port=1,\(fields)", others).map(\.security.description) == [security])
+  }
+
+  @Test(
+    arguments: [
+      ([:], "10.0.0.7"), ([.advertiseGossipAddress: "gossip.example:1"], "gossip.example"),
+      ([.advertiseGossipAddress: "gossip.example:1", .advertiseRPCAddress: "rpc.example:1"], "rpc.example"),
+      ([.bindAddress: "10.0.0.8:8401"], "10.0.0.8"),
+    ] as [([SettingKey: String], String)])
+  func `A node that listens on all addresses advertises one of them`(flags: [SettingKey: String], host: String) throws {
+    var configuration = try NodeConfiguration(RawSettings(flags: Self.network.merging(flags) { $1 }), hostName: "host")
+    configuration.machineHost = "10.0.0.7"
+    #expect(configuration.advertisedHost == host)
   }
 
   @Test func `Each item of the file's list is a listener, and none takes a field of another`() throws {
@@ -67,14 +80,25 @@ import Testing
       ("name=a,port=1,login=password,token", tokens, "and + between logins"),
       ("name=a,port=1,login=+", tls, "use certificate, password, token, none"),
       ("name=a,port=1,tls=false,login=certificate", tls, "listener a: a login by certificate needs TLS"),
-      ("name=a,port=1,tls=true", [:], "the node has none"), ("name=a,port=1,login=password", [:], "no passwords"),
+      ("name=a,port=1,tls=true", [:], "the node has none"),
+      ("name=a,port=1,login=password", [:], "passwords need the node's certificates"),
+      ("name=a,port=1", [.kafkaUsersFile: "u"], "gRPC and HTTP are open to all"),
+      (
+        "name=a,port=1",
+        [.kafkaUsersFile: "u", .development: "true", .bindAddress: "0.0.0.0:8401", .allowPlaintextOnNetwork: "true"],
+        "gRPC and HTTP are open to all"
+      ),
       ("name=a,port=1,login=token", tls, "accepts no tokens"),
       ("name=a,port=1,login=none+password", tls, "cannot be combined"),
       ("name=a,port=1,cert-file=x", tls, "only one of cert-file and key-file"),
       ("name=a,port=1,tls=false,cert-file=x,key-file=y", tls, "but no TLS"),
       ("name=a,port=1,advertise=h:1,one-address=h:2", [:], "given twice"),
       ("name=a,port=1,one-address=h:0", [:], "port 0"),
-      ("name=a,port=1,advertise=[::]:1", [:], "names no member"), ("name=a,port=1", network, "names no member"),
+      ("name=a,port=1,advertise=[::]:1", [:], "names no machine"),
+      ("name=a,port=1,advertise=${HOSTNAME}:1", [:], "not expanded"),
+      ("name=a,port=1", [.kafkaAdvertise: "0.0.0.0:1", .kafkaPort: "2"], "names no machine"),
+      ("name=a,port=1", [.advertiseRPCAddress: "$POD_IP:1"], "not expanded"),
+      ("name=a,port=1", [.advertiseGossipAddress: "[::]:1"], "names no machine"),
       ("name=a,port=1,tls=false,advertise=h:1", network, "--allow-plaintext-on-network"),
       ("name=a,port=1", [.kafkaAdvertise: "h:1"], "the address of --kafka-port"),
       ((0...10).map { "name=l\($0),port=0" }.joined(separator: ";"), [:], "use at most 10"),

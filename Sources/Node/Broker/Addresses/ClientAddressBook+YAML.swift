@@ -93,10 +93,14 @@ extension ClientAddressBook {
         throw EditedFileError(
           at: key, "\"\(key.scalar?.string ?? "")\" is not a valid node name", "use \(NodeName.rule)")
       }
-      guard let text = value.scalar?.string, let address = HostPort(text), address.port != 0 else {
+      guard let text = value.scalar?.string, let address = HostPort(text) else {
         throw EditedFileError(
           at: value, "\"\(value.scalar?.string ?? "")\", of \(name), is not a valid address",
           "write HOST:PORT in quotes, with an IPv6 host in brackets")
+      }
+      if let fault = address.advertisingFault {
+        throw EditedFileError(
+          at: value, "\"\(text)\", of \(name), cannot be advertised: \(fault)", HostPort.advertisingAdvice)
       }
       members[name] = address
     }

@@ -105,17 +105,15 @@ enum AdminField {
   }
 
   static func address(_ text: String) throws(RPCStatus) -> String {
-    guard text.utf8.count <= maximumAddressBytes, let address = HostPort(text), address.port != 0 else {
+    guard text.utf8.count <= maximumAddressBytes, let address = HostPort(text) else {
       throw .invalidField(
         "rpc_addr",
         "\"\(text.prefix(maximumAddressBytes))\" is not a valid address; write HOST:PORT, with an IPv6 host in brackets"
       )
     }
-    // Nodes often listen on a wildcard address, but another node that dials it reaches itself.
-    guard address.host != "0.0.0.0", address.host != "::" else {
+    if let fault = address.advertisingFault {
       throw .invalidField(
-        "rpc_addr",
-        "other nodes cannot reach \(text); start the node with --advertise-rpc-addr")
+        "rpc_addr", "other nodes cannot reach \(text): \(fault); start the node with --advertise-rpc-addr")
     }
     return address.description
   }
