@@ -72,7 +72,7 @@ struct Logd: AsyncParsableCommand {
   }
 
   mutating func run() async throws {
-    let configuration: NodeConfiguration
+    var configuration: NodeConfiguration
     let settings: RawSettings
     do {
       settings = try readSettings(environment: ProcessInfo.processInfo.environment)
@@ -96,6 +96,9 @@ struct Logd: AsyncParsableCommand {
       }
       return
     }
+    // If there is none, gossip says so and does not start.
+    let machine = try? Membership(configuration: configuration, logger: logger).machineAddress()
+    configuration.machineHost = machine.flatMap { HostPort("\($0)") }?.host
     do {
       let traces = try SpanExport.make(traceSettings(configuration, logger), logger: logger)
       if let traces { InstrumentationSystem.bootstrap(traces.tracer) }

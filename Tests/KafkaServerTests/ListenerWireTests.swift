@@ -1,7 +1,9 @@
 import Basics
 import Broker
 import KafkaProtocol
+import LogFormat
 import NIOCore
+import Raft
 import Testing
 
 @testable import KafkaServer
@@ -14,19 +16,28 @@ import Testing
     let addresses = [
       "default": HostPort(host: "h", port: 1), "a": HostPort(host: "h", port: 2), "b": HostPort(host: "::1", port: 3),
     ]
-    let tags = ListenerTags.tags(addresses, rpcHost: "h")
-    #expect(tags == ["kafka": "h:1", "listeners": "a=2,b=[::1]:3"])
-    #expect(ListenerTags.addresses(in: tags.merging(["rpc_addr": "h:8400"]) { $1 }) == addresses)
-    #expect(ListenerTags.tags(addresses.filter { $0.key == "default" }, rpcHost: "h") == ["kafka": "h:1"])
-    #expect(ListenerTags.addresses(in: ListenerTags.tags([:], rpcHost: "h")) == [:])
+    let advertisement = KafkaAdvertisement(listeners: addresses, rack: "r")
+    let tags = ListenerTags.tags(advertisement, rpcHost: "h")
+    #expect(tags == ["kafka": "h:1", "listeners": "a=2,b=[::1]:3", "rack": "r"])
+    #expect(ListenerTags.advertisement(in: tags.merging(["rpc_addr": "h:8400"]) { $1 }) == advertisement)
+    #expect(ListenerTags.essential(of: tags) == ["kafka": "h:1", "rack": "r"])
+    let single = KafkaAdvertisement(listeners: addresses.filter { $0.key == "default" })
+    #expect(ListenerTags.tags(single, rpcHost: "h") == ["kafka": "h:1"])
+    let none = KafkaAdvertisement(listeners: [:])
+    #expect(ListenerTags.advertisement(in: ListenerTags.tags(none, rpcHost: "h")) == none)
   }
 
-  @Test func `A restarting member keeps its listeners until it tells others`() {
+  @Test func `A restarting member keeps the listeners in its tags until it tells others`() {
     let addresses = KafkaAddresses()
-    addresses.update([("a", ["listeners": "plain=h:1"]), ("old", ["kafka": "h:2"]), ("silent", [:])])
-    addresses.update([("a", [:])])
+    func hear(_ tags: [String: [String: String]]) {
+      addresses.hear(
+        tags.map { (Peer(id: NodeID($0.key), incarnation: LogIncarnation(high: 0, low: 1)), true, $0.value) })
+    }
+    for name in ["a", "old", "silent"] { addresses.note(.inGossip, of: name) }
+    hear(["a": ["listeners": "plain=h:1"], "old": ["kafka": "h:2"], "silent": [:]])
+    hear(["a": [:]])
     #expect(addresses.nodes(lacking: "plain") == ["old"])
-    addresses.update([("a", ["kafka": "h:3"])])
+    hear(["a": ["kafka": "h:3"]])
     #expect(addresses.nodes(lacking: "plain") == ["a", "old"])
   }
 

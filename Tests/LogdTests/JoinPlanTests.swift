@@ -36,6 +36,15 @@ import Testing
       wasMember: wasMember)
   }
 
+  @Test func `Where an administrator makes the members, a node changes only its address`() {
+    let status = Self.leader([Self.member("l", .learner)], absent: ["b"])
+    for request in [Self.request(), Self.request("l"), Self.request("b", life: 2)] {
+      #expect(JoinPlan.next(request, status: status, isManaged: true) == .wait(.administrator))
+    }
+    let moved = JoinPlan.next(Self.request("b", address: "b:9"), status: status, isManaged: true)
+    #expect(moved == .change(.setAddress(NodeID("b"), "b:9")))
+  }
+
   struct Case: CustomTestStringConvertible, Sendable {
     var testDescription: String
     var request: JoinRequest

@@ -1,6 +1,7 @@
 import LogFormat
 import Testing
 
+@testable import Broker
 @testable import Logd
 @testable import Raft
 @testable import ReplicaInterface
@@ -79,6 +80,37 @@ import Testing
     var content = JoinState(role: .learner)
     #expect(content.next(status(.learner), elapsed: .zero) == .rest)
     #expect(content.next(status(.voter), elapsed: .zero) == .rest)
+  }
+
+  @Test("where an administrator makes the members, a node asks only to change its address")
+  func managed() {
+    var state = JoinState(role: .voter, mode: .managed)
+    for membership in [Membership.none, .stranger, .otherLife, .learner] {
+      #expect(state.next(status(membership, hearsLeader: false), elapsed: .seconds(60)) == .rest)
+    }
+    #expect(state.next(status(.voterElsewhere), elapsed: .zero) == .ask(wasMember: true) && state.role == .learner)
+  }
+
+  @Test("after a final answer, a node asks again only once its members have changed")
+  func settled() {
+    var state = JoinState(role: .voter)
+    #expect(state.next(status(.stranger), elapsed: .zero) == .ask(wasMember: true))
+    state.settle(status(.stranger))
+    #expect(state.next(status(.stranger), elapsed: .seconds(60)) == .rest)
+    #expect(state.next(status(.learner), elapsed: .seconds(60)) == .ask(wasMember: true))
+    #expect(state.next(status(.voter), elapsed: .seconds(60)) == .rest)
+    #expect(state.next(status(.voter, hearsLeader: false), elapsed: .seconds(60)) == .rest)
+  }
+
+  @Test("a node asks those in gossip who are in its cluster, or in any while it has none, and then its members")
+  func contacts() {
+    let seen = [("n", "alpha"), ("z", "alpha"), ("y", "beta"), ("x", nil)].map { (name: String, cluster: String?) in
+      JoinRequest(
+        peer: Peer(id: NodeID(name), incarnation: me.incarnation), address: "\(name):2", role: .voter,
+        clusterID: cluster, wasMember: false)
+    }
+    #expect(JoinState.contacts(seen: seen, status(.none)) == ["y:2", "z:2"])
+    #expect(JoinState.contacts(seen: seen, status(.voter)) == ["z:2", "a:1"])
   }
 
   @Test("a member that hears of no leader asks whether it still is one, but not at once")

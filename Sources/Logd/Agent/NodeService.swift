@@ -88,7 +88,7 @@ struct NodeService: Service {
         electionTimeout: TimeAmount(configuration.electionTimeout), logger: logger)
     }.get()
     let racks = configuration.kafka.racksFile.map(MemberRacks.file)
-    let kafkaAddresses = KafkaAddresses(awaitsGossip: true) { racks?.contents.members ?? [:] }
+    let kafkaAddresses = KafkaAddresses(isLearning: true) { racks?.contents.members ?? [:] }
     let kafka = try await makeKafkaPorts(broker, security, forwarding, addresses: kafkaAddresses, on: threads)
     let files = reloaders(addresses, limiter, kafka.handlers, racks, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
@@ -102,7 +102,8 @@ struct NodeService: Service {
     let peers = try await makePeerHub(replica, log, security, twins, on: threads)
     let rpc = RPCService(
       configuration: configuration, security: security, replica: replica, broker: broker, kafka: kafka.handlers,
-      files: nodeFiles, mounted: mounted, readers: readers, peers: peers, forwarding: forwarding,
+      kafkaAddresses: kafkaAddresses, files: nodeFiles, mounted: mounted, readers: readers, peers: peers,
+      forwarding: forwarding,
       memberConnections: memberConnections, ioLoops: threads.ioLoops,
       keeper: keeper, scheduler: threads.scheduler, board: board, tracer: tracer, logger: logger)
     let contact = GossipContact()
@@ -114,10 +115,13 @@ struct NodeService: Service {
       ) {
         [board, configuration] in board.post(.gossip, HostPort("\($0)") ?? configuration.bindAddress)
       },
+      ListenerSurvey(
+        control: replica, peers: peers, addresses: kafkaAddresses, security: configuration.clientSecurity,
+        logger: logger),
       forwarding,
       APIService(apis: ([rpc, http, kafka, registry] as [(any Service)?]).compactMap { $0.map(watchdog.watching) }),
     ]
-    if let joiner = try makeJoiner(replica, contact) { services.append(joiner) }
+    services.append(try makeJoiner(replica, contact))
     services.append(
       FileReloader(
         security: security, files: files, mounted: mounted, requests: reloads, readers: readers, logger: logger))
@@ -204,13 +208,12 @@ struct NodeService: Service {
     }.get()
   }
 
-  private func makeJoiner(_ replica: Replica, _ contact: GossipContact) throws -> Joiner? {
-    // In managed mode nobody but an administrator makes members.
-    guard !configuration.startJoinAddresses.isEmpty, configuration.membership == .auto else { return nil }
-    return Joiner(
+  private func makeJoiner(_ replica: Replica, _ contact: GossipContact) throws -> Joiner {
+    Joiner(
       control: replica,
       addresses: try configuration.startJoinAddresses.map { try NodeAddress(parsing: $0.description) },
-      role: configuration.wantedRole, security: configuration.clientSecurity, isSeenInGossip: { contact.isMade },
+      role: configuration.wantedRole, mode: configuration.membership, security: configuration.clientSecurity,
+      seen: { contact.seen },
       logger: logger)
   }
 
@@ -291,11 +294,6 @@ struct NodeService: Service {
     on threads: NodeThreads
   ) async throws -> KafkaPorts {
     let (settings, eventLoop) = (configuration.kafka, broker.environment.eventLoop)
-    if settings.usersFile != nil, security == nil {
-      logger.warning(
-        "without TLS, passwords protect Kafka's port only, and every user may do everything",
-        metadata: ["what_to_do": "set up TLS and access rules: see docs/operating/security.md"])
-    }
     let handlers = try await eventLoop.submit {
       KafkaHandlers(
         broker: broker, addresses: addresses,

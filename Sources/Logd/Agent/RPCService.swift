@@ -36,6 +36,7 @@ struct RPCService: Service {
   let replica: Replica
   let broker: Broker
   let kafka: KafkaHandlers
+  let kafkaAddresses: KafkaAddresses
   let files: NodeFiles
   let mounted: MountedFiles
   let readers: NIOThreadPool
@@ -135,9 +136,10 @@ struct RPCService: Service {
       servers: { replica.nodeStatus.servers }, pacer: scheduler, tracer: tracer)
     let listeners = configuration.kafkaListeners.map { (ListenerReports.key(of: $0.name), "\($0.security)") }
     let admin = AdminService(
-      control: replica, gate: broker.gate, queues: broker.queues,
+      control: replica, gate: broker.gate, queues: broker.queues, isManaged: configuration.membership == .managed,
       fingerprints: { [security] in security?.tls.fingerprints },
-      moreSettings: { [mounted] in mounted.status.merging(listeners) { $1 } })
+      moreSettings: { [mounted] in mounted.status.merging(listeners) { $1 } },
+      kafka: { [kafkaAddresses] in kafkaAddresses.own })
     let health = HealthService(
       statuses: Dictionary(uniqueKeysWithValues: ([""] + Self.serviceNames).map { ($0, .serving) }))
     guard let descriptors = Base64.decode(FileDescriptors.base64) else {
@@ -189,7 +191,8 @@ struct RPCService: Service {
       let bound = try await server.start(onAccept: multiplexer.accept, onListen: { try keeper.pace($0, of: .rpc) })
       // With port 0 it is known only now. No call can come before, since the port is told to nobody.
       let address = HostPort(host: wanted.host, port: bound.first?.port ?? wanted.port)
-      let advertised = configuration.advertiseRPCAddress ?? address
+      let advertised =
+        configuration.advertiseRPCAddress ?? HostPort(host: configuration.advertisedHost, port: address.port)
       try await replica.eventLoop.submit { replica.begin(address: advertised.description, transport: peers.value) }
         .get()
       return Listener(server: server, health: health, address: address)

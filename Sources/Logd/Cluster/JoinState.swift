@@ -13,20 +13,26 @@ struct JoinState {
     case ask(wasMember: Bool)
     /// Nothing; look again in a while.
     case look
-    /// It is what it wants to be.
+    /// It is what it wants to be, or cannot become that by asking.
     case rest
   }
 
-  /// A member that hears of no leader for so long finds out whether it still is one: ten election time-outs, in which a
-  /// cluster with a quorum has long elected one.
+  /// A member that hears of no leader for so long after its start finds out whether it still is one: ten election
+  /// time-outs, in which a cluster with a quorum has long elected one.
   static let maximumSilence = Duration.seconds(10)
 
-  /// The role that the node requests.
+  /// The role that the node requests. Asking to be a learner changes no member's role.
   let role: Member.Role
+  private let mode: MembershipMode
   private var memory = MembershipMemory()
+  /// Whether it has heard from a leader since its start.
+  private var wasLed = false
+  /// The leader has answered for good while the node's log had this configuration, which may be an old one.
+  private var settled: Raft.Configuration??
 
-  init(role: Member.Role) {
-    self.role = role
+  init(role: Member.Role, mode: MembershipMode = .auto) {
+    self.role = mode == .managed ? .learner : role
+    self.mode = mode
   }
 
   /// - Parameter elapsed: since the first look.
@@ -34,10 +40,15 @@ struct JoinState {
     // Its port is not bound yet.
     guard !status.address.isEmpty else { return .look }
     memory.remember(status)
-    guard let member = status.configuration?[status.peer] else { return .ask(wasMember: memory.wasMember) }
+    if status.raft.role.leader != nil { wasLed = true }
+    guard settled != .some(status.configuration) else { return .rest }
+    settled = nil
+    guard let member = status.configuration?[status.peer] else {
+      return mode == .managed ? .rest : .ask(wasMember: memory.wasMember)
+    }
     let isAsWanted = member.address == status.address && (member.role == .voter || role == .learner)
     if isAsWanted {
-      if status.raft.role.leader != nil { return .rest }
+      if wasLed || mode == .managed { return .rest }
       if elapsed < Self.maximumSilence { return .look }
     }
     return .ask(wasMember: memory.wasMember)
@@ -45,4 +56,19 @@ struct JoinState {
 
   /// A leader has said that the node is a member.
   mutating func toldMember() { memory.toldMember() }
+
+  /// A leader has said that the node is what it wants to be, or was removed. It asks again only once its members change.
+  mutating func settle(_ status: NodeStatus) { settled = .some(status.configuration) }
+
+  /// Returns the RPC addresses of the nodes that may lead, or know who does.
+  ///
+  /// - Parameter seen: the nodes that are alive in gossip. Their addresses are newer than those in the log.
+  static func contacts(seen: [JoinRequest], _ status: NodeStatus) -> [String] {
+    let gossiped = seen.filter { $0.clusterID != nil && $0.clusterID == status.clusterID ?? $0.clusterID }
+    let all =
+      gossiped.map { ($0.peer, $0.address) }.sorted { $0.1 < $1.1 }
+      + (status.configuration?.members.map { ($0.peer, $0.address) } ?? [])
+    var known: Set<String> = []
+    return all.filter { $0.0 != status.peer && known.insert($0.1).inserted }.map(\.1)
+  }
 }

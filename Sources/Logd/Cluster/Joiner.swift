@@ -1,14 +1,17 @@
-package import Logging
+import Broker
+import Logging
 import NIOCore
 import ProgLogAPI
-package import ProgLogClient
-package import Raft
-package import ReplicaInterface
+import ProgLogClient
+import Raft
+import ReplicaInterface
 import ServiceLifecycle
 
-/// Makes a node a member of its cluster: asks the nodes that it was given, and whom they name as the leader, one step
-/// at a time, until it is what it is to be. Then it is done for as long as the node runs.
-package struct Joiner: Service {
+/// Makes a node a member of its cluster, and keeps its address and role there as it wants them. It asks the nodes that it
+/// knows, and whom they name as the leader, one step at a time.
+///
+/// The node asks, and the leader does not act on gossip, because a call shows the node's certificate.
+struct Joiner: Service {
   /// The timeout of one call. A change needs two flushes on a quorum; if it is not committed in time, it continues
   /// without the call.
   private static let callTimeout = Duration.seconds(5)
@@ -17,70 +20,78 @@ package struct Joiner: Service {
   private static let backOff = BackOff(initial: .milliseconds(100), maximum: .seconds(5))
   /// Between looks at what the node knows.
   private static let lookInterval = Duration.milliseconds(100)
-  /// For gossip, which makes a new node a member by itself: an address to join may be one of gossip's, where nobody speaks gRPC.
+  /// Between looks once it has nothing to ask for.
+  private static let restInterval = Duration.seconds(1)
+  /// For gossip, which tells RPC addresses: an address to join may be one of gossip's, where nobody speaks gRPC.
   private static let headStart = Duration.seconds(1)
   /// Nodes of a cluster that start together miss each other at first. From then on it is worth a warning.
   private static let quietPeriod = Duration.seconds(10)
   /// The minimum interval between log lines about joining, which often say the same in different words.
   private static let reportInterval = Duration.seconds(10)
 
-  private let control: any ClusterControl
-  private let addresses: [NodeAddress]
-  private let role: Member.Role
-  private let security: ClientSecurity
-  private let isSeenInGossip: @Sendable () -> Bool
-  private let logger: Logger
+  let control: any ClusterControl
+  /// The addresses to join, of gossip or RPC. This node's own may be among them.
+  let addresses: [NodeAddress]
+  /// What this node is to be.
+  var role = Member.Role.voter
+  var mode = MembershipMode.auto
+  var security = ClientSecurity.plaintext
+  /// Returns the nodes that are alive in gossip.
+  var seen: @Sendable () -> [JoinRequest] = { [] }
+  let logger: Logger
 
-  /// - Parameters:
-  ///   - addresses: RPC addresses of members, at least one; this node's own may be among them.
-  ///   - role: what this node is to be.
-  ///   - isSeenInGossip: then the leader sees this node, too, and a new one need not ask.
-  package init(
-    control: any ClusterControl, addresses: [NodeAddress], role: Member.Role = .voter,
-    security: ClientSecurity = .plaintext, isSeenInGossip: @escaping @Sendable () -> Bool = { false }, logger: Logger
-  ) {
-    self.control = control
-    self.addresses = addresses
-    self.role = role
-    self.security = security
-    self.isSeenInGossip = isSeenInGossip
-    self.logger = logger
-  }
-
-  package func run() async throws {
-    do {
-      try await cancelWhenGracefulShutdown { try await join() }
-      // A service that returns ends its group.
-      try await gracefulShutdown()
-    } catch is CancellationError {
+  func run() async throws {
+    do { try await cancelWhenGracefulShutdown { try await join() } } catch is CancellationError {
       // As asked.
     }
   }
 
-  /// Returns when there is nothing more to ask.
+  /// Ends with its task.
   private func join() async throws {
-    var state = JoinState(role: role)
-    var search = LeaderSearch(seeds: addresses, backOff: Self.backOff)
+    var state = JoinState(role: role, mode: mode)
+    var search: LeaderSearch?
     var reports = Reports(interval: Self.reportInterval)
     let start = ContinuousClock.now
-    var hasAsked = false
+    var isAsking = false
     while true {
       let status = try await status()
-      switch state.next(status, elapsed: .now - start) {
-      case .rest:
+      let step = state.next(status, elapsed: .now - start)
+      guard case .ask(let wasMember) = step else {
         // A member that comes back is nothing to speak of.
-        if hasAsked { reportMembership(status.clusterID, status.configuration?[status.peer].map { "\($0.role)" }) }
-        return
-      case .look: try await Task.sleep(for: Self.lookInterval)
-      case .ask(wasMember: false) where isSeenInGossip() || .now - start < Self.headStart:
-        try await Task.sleep(for: Self.lookInterval)
-      case .ask(let wasMember):
-        hasAsked = true
-        let outcome = try await ask(search.address, status, wasMember: wasMember)
-        let isEarly = .now - start < Self.quietPeriod
-        guard let pause = take(outcome, isEarly: isEarly, &state, &search, &reports) else { return }
-        try await Task.sleep(for: pause)
+        if step == .rest, exchange(&isAsking, with: false) {
+          reportMembership(status.clusterID, status.configuration?[status.peer].map { "\($0.role)" })
+        }
+        search = nil
+        try await Task.sleep(for: step == .rest ? Self.restInterval : Self.lookInterval)
+        continue
       }
+      let seeds = seeds(status, elapsed: .now - start)
+      if seeds != search?.seeds { search = seeds.isEmpty ? nil : LeaderSearch(seeds: seeds, backOff: Self.backOff) }
+      guard var current = search else {
+        try await Task.sleep(for: Self.lookInterval)
+        continue
+      }
+      let outcome = try await ask(current.address, status, as: state.role, wasMember: wasMember)
+      let pause = take(outcome, isEarly: .now - start < Self.quietPeriod, &state, &current, &reports)
+      search = current
+      isAsking = pause != nil
+      if let pause { try await wait(pause, status) } else { state.settle(status) }
+    }
+  }
+
+  private func seeds(_ status: NodeStatus, elapsed: Duration) -> [NodeAddress] {
+    let seen = seen()
+    let known = JoinState.contacts(seen: seen, status).compactMap { try? NodeAddress(parsing: $0) }
+    let isInGossip = seen.contains { $0.peer != status.peer && $0.clusterID != nil }
+    return isInGossip || elapsed < Self.headStart ? known : addresses + known.filter { !addresses.contains($0) }
+  }
+
+  /// A node that has long found no cluster pauses for seconds, but joins at once when gossip shows one.
+  private func wait(_ pause: Duration, _ status: NodeStatus) async throws {
+    let end = ContinuousClock.now + pause
+    let contacts = JoinState.contacts(seen: seen(), status)
+    while .now < end, JoinState.contacts(seen: seen(), status) == contacts {
+      try await Task.sleep(until: min(end, .now + Self.lookInterval))
     }
   }
 
@@ -89,11 +100,11 @@ package struct Joiner: Service {
   }
 
   private func ask(
-    _ address: NodeAddress, _ status: NodeStatus, wasMember: Bool
+    _ address: NodeAddress, _ status: NodeStatus, as role: Member.Role, wasMember: Bool
   ) async throws -> Result<JoinAnswer, AdminError> {
     let question = JoinQuestion(
-      identity: NodeIdentity(name: status.peer.id.name, incarnation: status.peer.incarnation.hexadecimal),
-      address: status.address, role: role == .voter ? .voter : .learner, clusterID: status.clusterID,
+      identity: NodeIdentity(status.peer), address: status.address, role: role == .voter ? .voter : .learner,
+      clusterID: status.clusterID,
       wasMember: wasMember)
     do {
       return .success(try await AdminClient(timeout: Self.callTimeout, security: security).join(question, at: address))
@@ -107,7 +118,7 @@ package struct Joiner: Service {
       "member of the cluster", metadata: ["cluster": "\(cluster ?? "unknown")", "role": "\(role ?? "unknown")"])
   }
 
-  /// - Returns: how long to wait before the next look; nil when there is none.
+  /// - Returns: how long to wait before the next look; nil when the answer is final.
   private func take(
     _ outcome: Result<JoinAnswer, AdminError>, isEarly: Bool, _ state: inout JoinState, _ search: inout LeaderSearch,
     _ reports: inout Reports
@@ -144,6 +155,10 @@ package struct Joiner: Service {
       return search.pause(after: error)
     }
   }
+}
+
+extension NodeIdentity {
+  init(_ peer: Peer) { self.init(name: peer.id.name, incarnation: peer.incarnation.hexadecimal) }
 }
 
 /// Keeps a log from saying the same again and again.

@@ -15,7 +15,6 @@ struct GossipSeeds {
   private static let checkInterval = Duration.seconds(10)
 
   let addresses: [HostPort]
-  let contact: GossipContact
 
   /// Ends with its task. Without seeds, members that an earlier life knew are tried.
   ///
@@ -24,8 +23,7 @@ struct GossipSeeds {
     var pause = Self.firstPause
     var hasReported = false
     while true {
-      contact.set(Self.seesCluster(await gossip.members()))
-      if contact.isMade {
+      if Self.seesCluster(await gossip.members()) {
         hasReported = false
         pause = Self.firstPause
         try await Task.sleep(for: Self.checkInterval)
@@ -65,11 +63,11 @@ struct GossipSeeds {
   }
 }
 
-/// Whether this node is in touch with a cluster by gossip.
+/// The nodes that are alive in gossip, by what they say of themselves.
 final class GossipContact: Sendable {
-  private let state = Atomic(false)
+  private let state = Mutex<[JoinRequest]>([])
 
-  var isMade: Bool { state.load(ordering: .relaxed) }
+  var seen: [JoinRequest] { state.withLock { $0 } }
 
-  func set(_ isMade: Bool) { state.store(isMade, ordering: .relaxed) }
+  func see(_ nodes: [JoinRequest]) { state.withLock { $0 = nodes } }
 }

@@ -20,11 +20,6 @@ struct Membership {
   /// - Throws: what is wrong with a file or an address.
   func gossipConfiguration() throws -> GossipConfiguration {
     let keyring = try configuration.gossipKeyringFile.map { try KeyringFile.load($0) }
-    if keyring == nil, configuration.serverTLS != nil {
-      logger.warning(
-        "gossip is not encrypted: anyone who can reach its port can propose nodes and read names and addresses",
-        metadata: ["what_to_do": "give all nodes a key with --gossip-keyring-file"])
-    }
     var settings = GossipSettings.lan
     settings.objection = ForeignCluster.objection
     return GossipConfiguration(
@@ -34,12 +29,14 @@ struct Membership {
       knownPeersFile: "\(configuration.dataDirectory)/\(KnownPeers.fileName)")
   }
 
-  /// Returns the configured address to advertise or, if the node listens on a wildcard, its first address that others
-  /// can reach. Otherwise returns nil.
+  /// Returns nil if that is where the node listens.
   private func advertisedAddress() throws -> GossipAddress? {
-    if let advertised = configuration.advertiseGossipAddress {
-      return GossipAddress(try address(of: advertised, .advertiseGossipAddress))
-    }
+    guard let advertised = configuration.advertiseGossipAddress else { return try machineAddress() }
+    return GossipAddress(try address(of: advertised, .advertiseGossipAddress))
+  }
+
+  /// If the node listens on a wildcard, returns its first address that others can reach. Otherwise returns nil.
+  func machineAddress() throws -> GossipAddress? {
     let bound = try address(of: configuration.bindAddress, .bindAddress)
     guard let wildcard = GossipAddress(bound), wildcard.isWildcard else { return nil }
     let all = try System.enumerateDevices().compactMap { $0.address.flatMap { GossipAddress($0) } }
@@ -75,9 +72,8 @@ struct Membership {
     let checks = MemberChecks()
     let gossip = GossipNode(configuration, eventLoop: eventLoop, logger: logger) { _ in checks.request() }
     return MembershipService(
-      control: control, gossip: gossip, checks: checks, mode: self.configuration.membership,
-      role: self.configuration.wantedRole,
-      seeds: GossipSeeds(addresses: self.configuration.startJoinAddresses, contact: contact),
+      control: control, gossip: gossip, checks: checks, role: self.configuration.wantedRole,
+      seeds: GossipSeeds(addresses: self.configuration.startJoinAddresses), contact: contact,
       kafkaAddresses: kafkaAddresses, didStart: didStart,
       logger: logger)
   }

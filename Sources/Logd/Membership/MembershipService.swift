@@ -1,18 +1,15 @@
 import Broker
-import GRPCServices
 import Gossip
 import KafkaServer
 import Logging
 import NIOCore
-import NIOPosix
-import RPCServer
 import Raft
 import ReplicaInterface
 import ServiceLifecycle
 
-/// A node among others: tells them of itself, finds out who is there, and, where it leads, makes members of them.
+/// Tells the other nodes of this one in gossip, and finds out who is there.
 ///
-/// It is the shell of `Discovery` and `MembershipState`.
+/// Gossip needs no certificate, so it only says where to look. A node becomes a member by asking the leader: see ``Joiner``.
 struct MembershipService: Service {
   /// Between checks of the members, besides those that gossip asks for.
   private static let checkInterval = Duration.milliseconds(500)
@@ -22,9 +19,9 @@ struct MembershipService: Service {
   let control: any ClusterControl
   let gossip: GossipNode
   let checks: MemberChecks
-  let mode: MembershipMode
   var role = Member.Role.voter
   let seeds: GossipSeeds
+  let contact: GossipContact
   let kafkaAddresses: KafkaAddresses
   /// Told where others reach it.
   let didStart: @Sendable (GossipAddress) -> Void
@@ -50,12 +47,7 @@ struct MembershipService: Service {
           kafkaAddresses.noteGossipWasAsked()
         }
       }
-      tasks.addTask {
-        while true {
-          try await Task.sleep(for: Self.checkInterval)
-          checks.request()
-        }
-      }
+      tasks.addTask { try await checks.request(every: Self.checkInterval) }
       tasks.addTask { try await updateMembers() }
       for try await _ in tasks {}
     }
@@ -63,49 +55,58 @@ struct MembershipService: Service {
 
   private func updateMembers() async throws {
     var state = MembershipState()
-    var told: [String: String]?
-    var reports = FindingReports(logger: logger)
+    var told: [[String: String]] = []
+    var foreign: Set<Peer> = []
     var comparison = SettingsComparison()
     for await _ in checks.requests {
       let status = try await control.eventLoop.submit { [control] in control.nodeStatus }.get()
       guard let request = state.request(status, role: role) else { continue }
-      let tags = MemberTags(request).encoded
-      let more = kafkaAddresses.tags
-      if tags.merging(more, uniquingKeysWith: { $1 }) != told {
-        try await tell(tags, more, settings: status.settings)
-        told = tags.merging(more) { $1 }
-      }
-      let alive = await gossip.members().filter { $0.status == .alive }
+      let choices = tagChoices(request, status.settings)
+      if exchange(&told, with: choices) != choices { try await tell(choices) }
+      let members = await gossip.members()
+      noteKafkaAddresses(of: members)
+      let alive = members.filter { $0.status == .alive }
       let seen = alive.compactMap { MemberTags($0)?.request }
-      noteKafkaAddresses(of: alive)
-      let addresses = Discovery.addresses(of: seen)
+      contact.see(seen)
+      // The log has a new address only once a leader has committed it.
+      let addresses = Dictionary(seen.map { ($0.peer, $0.address) }) { first, _ in first }
       try await control.eventLoop.submit { [control] in control.reported(addresses) }.get()
       report(comparison.newDifferences(in: alive.map(\.tags), status))
-      let outcome = Discovery.evaluate(seen, status, mode: mode)
-      reports.report(outcome.findings, status)
-      if let (peer, change) = outcome.change { try await carryOut(change, for: peer, status, &reports) }
+      reportOtherClusters(among: seen, status, reported: &foreign)
     }
   }
 
   private func noteKafkaAddresses(of members: [MemberView]) {
-    let alive = members.filter { $0.status == .alive }
-    kafkaAddresses.update(
-      alive.compactMap { member in MemberTags(member).map { ($0.request.peer.id.name, member.tags) } })
+    kafkaAddresses.hear(
+      members.compactMap { member in MemberTags(member).map { ($0.request.peer, member.status == .alive, member.tags) }
+      })
   }
 
-  /// Publishes `tags`, and the optional ones if they fit: the settings' digest is dropped first.
-  private func tell(_ tags: [String: String], _ more: [String: String], settings: SharedSettings) async throws {
-    for extra in [more.merging(SettingsComparison.tag(settings)) { $1 }, more] {
-      do { return try await gossip.update(tags: tags.merging(extra) { own, _ in own }) } catch is TagsTooLong {}
+  /// Returns the tags to publish, and smaller sets in case that they do not fit: the settings' digest is dropped first.
+  private func tagChoices(_ request: JoinRequest, _ settings: SharedSettings) -> [[String: String]] {
+    let kafka = kafkaAddresses.tagChoices
+    let extras = [kafka[0].merging(SettingsComparison.tag(settings)) { $1 }] + kafka + [[:]]
+    return extras.map { $0.merging(MemberTags(request).encoded) { $1 } }
+  }
+
+  private func tell(_ choices: [[String: String]]) async throws {
+    for tags in choices {
+      do { return try await gossip.update(tags: tags) } catch is TagsTooLong where tags != choices.last {}
     }
-    if !more.isEmpty {
-      logger.warning(
-        "this node's Kafka addresses do not fit into gossip, so other members miss some of its listeners",
-        metadata: ["what_to_do": "use shorter names, or give the listeners an addresses-file"])
+  }
+
+  private func reportOtherClusters(among seen: [JoinRequest], _ status: NodeStatus, reported: inout Set<Peer>) {
+    guard let own = status.clusterID else { return }
+    let others = seen.filter { $0.clusterID ?? own != own }
+    for node in others where !reported.contains(node.peer) {
+      logger.notice(
+        "a node seen in gossip belongs to another cluster",
+        metadata: [
+          "node": "\(node.peer)", "its_cluster": "\(node.clusterID ?? "")",
+          "what_to_do": "a node can join a cluster only with an empty data directory",
+        ])
     }
-    let essential = KafkaAddresses.essential(of: more)
-    do { return try await gossip.update(tags: tags.merging(essential) { own, _ in own }) } catch is TagsTooLong {}
-    try await gossip.update(tags: tags)
+    reported = Set(others.map(\.peer))
   }
 
   private func report(_ differences: [SettingsComparison.Difference]) {
@@ -116,61 +117,6 @@ struct MembershipService: Service {
           "member": "\(difference.member)", "settings": "\(difference.settings.joined(separator: ", "))",
           "what_to_do": "'logctl cluster status' shows both; give all nodes the same settings",
         ])
-    }
-  }
-
-  /// Returns when it is committed or refused: one change at a time.
-  private func carryOut(
-    _ change: MembershipChange, for peer: Peer, _ status: NodeStatus, _ reports: inout FindingReports
-  ) async throws {
-    let result = try await control.eventLoop.flatSubmit { [control] in
-      let promise = control.eventLoop.makePromise(of: Result<Void, ChangeRefusal>.self)
-      control.change(change) { promise.succeed($0) }
-      return promise.futureResult
-    }.get()
-    switch result {
-    case .success:
-      logger.notice("\(change.text), as seen in gossip", metadata: ["node": "\(peer)"])
-      checks.request()
-    case .failure(let refusal): reports.report([.init(peer: peer, plan: .after(refusal))], status)
-    }
-  }
-}
-
-/// Requests to compare gossip's members with the cluster's. Those that are waiting count as one.
-package final class MemberChecks: Sendable {
-  let requests: AsyncStream<Void>
-  private let continuation: AsyncStream<Void>.Continuation
-
-  package init() { (requests, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1)) }
-
-  func request() { continuation.yield() }
-}
-
-/// Tells why a node that is there is not made a member, once for each reason.
-private struct FindingReports {
-  /// Nodes that were told of: more than a cluster has, so that one who takes name after name costs no memory.
-  private static let maximumNodes = 256
-
-  let logger: Logger
-  private var last: [Peer: JoinPlan] = [:]
-
-  init(logger: Logger) { self.logger = logger }
-
-  /// - Parameter status: of this node, which made the plans.
-  mutating func report(_ findings: [Discovery.Finding], _ status: NodeStatus) {
-    if last.count > Self.maximumNodes { last = [:] }
-    for finding in findings where last[finding.peer] != finding.plan {
-      last[finding.peer] = finding.plan
-      switch finding.plan {
-      case .wait(let reason):
-        logger.debug("a node is waiting to become a member", metadata: ["node": "\(finding.peer)", "for": "\(reason)"])
-      case .refused(let refusal):
-        logger.notice(
-          "a node seen in gossip is not being added as a member",
-          metadata: ["node": "\(finding.peer)", "why": "\(RPCStatus(refusal, status).message)"])
-      case .done, .change: break
-      }
     }
   }
 }

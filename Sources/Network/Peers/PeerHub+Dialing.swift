@@ -14,6 +14,7 @@ extension PeerHub {
   func step(_ link: PeerLink, _ event: PeerLinkState.Event, _ channel: (any Channel)? = nil) {
     for action in link.state.step(event, random: Double.random(in: 0..<1)) { perform(action, on: link, channel) }
     remotes[link.peer]?.updateRoutes()
+    onLinkChange?()
   }
 
   private func perform(_ action: PeerLinkState.Action, on link: PeerLink, _ channel: (any Channel)?) {

@@ -32,6 +32,8 @@ package final class PeerHub: PeerTransport {
   var twinLink: PeerLink?
   /// Told, once, that another node runs from a copy of this one's directory.
   package var onTwin: ((CopiedDirectory) -> Void)?
+  /// Told of each step of a connection that this node dials.
+  package var onLinkChange: (() -> Void)?
   var remotes: [Peer: RemotePeer] = [:]
   /// All that exist, dialed and accepted, from their first byte.
   var connections: [ObjectIdentifier: PeerConnection] = [:]
@@ -66,6 +68,13 @@ package final class PeerHub: PeerTransport {
 
   package var reached: [Peer: String] {
     remotes.compactMapValues { remote in remote.links.first { $0.state.phase == .ready }?.address }
+  }
+
+  /// A number for each member that is reached. It changes with the connection, and so with every restart of the member.
+  package var connectionNumbers: [Peer: UInt64] {
+    remotes.compactMapValues { remote in
+      remote.links.first { $0.lane == .control && $0.state.phase == .ready }?.state.attempt
+    }
   }
 
   package var untried: Set<Peer> { Set(remotes.filter { $1.links.contains(where: \.state.isUntried) }.keys) }

@@ -4,6 +4,7 @@ import LogFormat
 import ReplicatedState
 import Testing
 
+@testable import Broker
 @testable import KafkaServer
 @testable import Logd
 @testable import Raft
@@ -22,19 +23,50 @@ import Testing
       leader: leader.map { Self.peers[$0] }, absent: absent)
   }
 
-  @Test func `Members are listed where they say that they are, or with this node's port`() {
+  private static let everywhere = Dictionary(
+    uniqueKeysWithValues: peers.map { ($0.id.name, HostPort(host: "\($0.id.name).svc", port: 9092)) })
+
+  private static func advertisement(_ address: String) -> KafkaAdvertisement {
+    KafkaAdvertisement(listeners: [KafkaListener.defaultName: HostPort(address)].compactMapValues(\.self))
+  }
+
+  /// Returns the brokers that log-0 names on its default listener.
+  private func brokers(_ addresses: KafkaAddresses) -> [String] {
+    addresses.listen(at: Self.advertisement("log-0.svc:9092"), rpcHost: "log-0.svc")
+    let security = ListenerSecurity(usesTLS: false, logins: [.anonymous])
+    let listener = ServedListener(KafkaListener(name: KafkaListener.defaultName, port: 9092, security: security))
+    return addresses.cluster(status(at: 0), on: listener).brokers.map { "\($0.host):\($0.port)" }
+  }
+
+  @Test(
+    arguments: [
+      ([], "gossip:1", nil), ([.failed], "gossip:1", nil), ([.advertises(advertisement(""))], "gossip:1", nil),
+      ([.advertises(advertisement("own:2"))], "gossip:1", "own:2"),
+      ([.advertises(advertisement("own:2")), .failed], "gossip:1", "own:2"),
+      ([.inGossip, .advertises(advertisement("own:2"))], "gossip:1", "own:2"),
+      ([.inGossip], "gossip:1", "gossip:1"), ([.inGossip], nil, "log-1.svc:9092"),
+    ] as [([KafkaAddresses.Answer], String?, String?)])
+  func `A member is listed where it has said that it is, and gossip counts only if it refers to that`(
+    answers: [KafkaAddresses.Answer], gossiped: String?, listed: String?
+  ) {
+    let addresses = KafkaAddresses()
+    for answer in answers { addresses.note(answer, of: "log-1") }
+    if let gossiped { addresses.hear([(Self.peers[1], true, ["kafka": gossiped])]) }
+    #expect(brokers(addresses) == ["log-0.svc:9092", listed].compactMap(\.self))
+  }
+
+  @Test func `Only members with an address are brokers`() {
     let addresses = [
       "log-0": HostPort(host: "log-0.svc", port: 9092), "log-2": HostPort(host: "203.0.113.9", port: 19092),
     ]
-    let cluster = KafkaCluster(status(at: 0), addresses: addresses, usualPort: 9092)
-    #expect(cluster.brokers.map(\.id) == [0, 1, 2] && cluster.leader == 0 && cluster.leaderEpoch == 3)
-    let found = cluster.brokers.map { "\($0.host):\($0.port)" }
-    #expect(found == ["log-0.svc:9092", "log-1.svc:9092", "203.0.113.9:19092"])
+    let cluster = KafkaCluster(status(at: 0), addresses: addresses)
+    #expect(cluster.brokers.map(\.id) == [0, 2] && cluster.leader == 0 && cluster.leaderEpoch == 3)
+    #expect(cluster.brokers.map { "\($0.host):\($0.port)" } == ["log-0.svc:9092", "203.0.113.9:19092"])
     #expect(KafkaCluster(status(at: 0, leader: nil), addresses: [:]).leader == nil)
   }
 
   @Test func `An epoch is never shown without its leader`() {
-    let electing = KafkaCluster(status(at: 1, leader: nil), addresses: [:], usualPort: 9092)
+    let electing = KafkaCluster(status(at: 1, leader: nil), addresses: Self.everywhere)
     let unlocated = KafkaCluster(status(at: 1), addresses: ["log-1": HostPort(host: "h", port: 1)])
     for cluster in [electing, unlocated] { #expect(cluster.leader == nil && cluster.leaderEpoch == -1) }
   }
@@ -68,39 +100,48 @@ import Testing
   }
 
   @Test func `No address is guessed that another member has`() {
-    let members = Raft.Configuration(
-      clusterID: "c",
-      members: zip(Self.peers, ["h:1", "h:2", "other:1"]).map { Member(peer: $0, address: $1, role: .voter) })
-    let cluster = KafkaCluster(
-      .make(Self.peers[0], address: "h:1", configuration: members, leader: Self.peers[0]),
-      addresses: ["log-0": HostPort(host: "h", port: 9092)], usualPort: 9092)
-    #expect(cluster.brokers.map(\.id) == [0, 2] && cluster.leader == 0)
+    let addresses = KafkaAddresses()
+    addresses.note(.inGossip, of: "log-1")
+    addresses.note(.advertises(Self.advertisement("log-1.svc:9092")), of: "log-2")
+    #expect(brokers(addresses) == ["log-0.svc:9092", "log-1.svc:9092"])
   }
 
   @Test func `A member that is down is no broker, and its replicas are offline`() {
-    let cluster = KafkaCluster(status(at: 1), addresses: [:], usualPort: 9092, failed: ["log-2"])
+    let cluster = KafkaCluster(status(at: 1), addresses: Self.everywhere, failed: ["log-2"])
     #expect(cluster.brokers.map(\.id) == [0, 1, 2] && cluster.alive == [0, 1] && cluster.offline.isEmpty)
     #expect(cluster.withoutDownBrokers.brokers.map(\.id) == [0, 1] && cluster.withoutDownBrokers.offline == [2])
     #expect(cluster.withFollowersOffline.withoutDownBrokers.offline == [1, 2])
   }
 
   @Test func `The leader lists the follower that it sends a consumer to, though gossip takes that one for dead`() {
-    let leader = KafkaCluster(status(at: 0), addresses: [:], usualPort: 9092, racks: ["log-2": "c"], failed: ["log-2"])
+    let leader = KafkaCluster(status(at: 0), addresses: Self.everywhere, racks: ["log-2": "c"], failed: ["log-2"])
     #expect(leader.nearest(to: "c") == 2)
     #expect(leader.withoutDownBrokers.brokers.map(\.id) == [0, 1, 2])
-    let without = KafkaCluster(status(at: 0, absent: ["log-2"]), addresses: [:], usualPort: 9092, failed: ["log-2"])
+    let without = KafkaCluster(status(at: 0, absent: ["log-2"]), addresses: Self.everywhere, failed: ["log-2"])
     #expect(without.withoutDownBrokers.brokers.map(\.id) == [0, 1])
   }
 
-  @Test func `A starting node awaits gossip until it hears of another member, or has asked in vain`() {
-    let answered = KafkaAddresses(awaitsGossip: true)
-    answered.update([("log-0", [:])])
-    #expect(answered.awaitsGossip)
-    answered.update([("log-0", [:]), ("log-1", ["kafka": "h:1"])])
-    #expect(!answered.awaitsGossip)
-    let alone = KafkaAddresses(awaitsGossip: true)
-    alone.noteGossipWasAsked()
-    #expect(!alone.awaitsGossip)
+  @Test func `Clients wait until each member that can be asked has answered or failed`() {
+    let addresses = KafkaAddresses(isLearning: true)
+    addresses.expect(nil)
+    #expect(addresses.isLearning)
+    addresses.note(.advertises(Self.advertisement("h:1")), of: "log-1")
+    addresses.expect(["log-1", "log-2"])
+    #expect(addresses.isLearning)
+    addresses.note(.failed, of: "log-2")
+    addresses.expect(["log-1", "log-2"])
+    #expect(!addresses.isLearning && addresses.silentNodes == ["log-2"])
+  }
+
+  @Test(arguments: [true, false])
+  func `For a member that refers to gossip, they wait until that has answered or was asked in vain`(answers: Bool) {
+    let addresses = KafkaAddresses(isLearning: true)
+    addresses.note(.inGossip, of: "log-1")
+    addresses.expect(["log-1"])
+    addresses.hear([(Self.peers[0], true, [:])])
+    #expect(addresses.isLearning)
+    if answers { addresses.hear([(Self.peers[1], true, ["kafka": "h:1"])]) } else { addresses.noteGossipWasAsked() }
+    #expect(!addresses.isLearning)
   }
 
   @Test func `Members whose names end alike have different numbers`() {
@@ -108,14 +149,15 @@ import Testing
     let members = Raft.Configuration(
       clusterID: "c", members: peers.map { Member(peer: $0, address: "\($0.id.name):1", role: .voter) })
     let cluster = KafkaCluster(
-      .make(peers[0], address: "east-1:1", configuration: members, leader: peers[1]), addresses: [:], usualPort: 1)
+      .make(peers[0], address: "east-1:1", configuration: members, leader: peers[1]),
+      addresses: ["west-1": HostPort(host: "west-1", port: 1)])
     #expect(Set(cluster.replicas).count == 2 && cluster.leader == cluster.replicas[1])
   }
 
   @Test func `All nodes list the same replicas for a factor, and consumers are sent to no other`() {
     let racks = ["log-0": "a", "log-1": "b", "log-2": "c"]
-    let leader = KafkaCluster(status(at: 2, leader: 2), addresses: [:], usualPort: 9092, racks: racks)
-    let follower = KafkaCluster(status(at: 1, leader: 2), addresses: [:], usualPort: 9092, failed: ["log-0"])
+    let leader = KafkaCluster(status(at: 2, leader: 2), addresses: Self.everywhere, racks: racks)
+    let follower = KafkaCluster(status(at: 1, leader: 2), addresses: Self.everywhere, failed: ["log-0"])
     for cluster in [leader, follower] {
       #expect([1, 2, 9, nil].map(cluster.replicas(factor:)) == [[2], [2, 0], [2, 0, 1], [0, 1, 2]])
     }

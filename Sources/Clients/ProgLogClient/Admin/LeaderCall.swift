@@ -74,7 +74,7 @@ package struct LeaderSearch: Sendable {
   /// Two nodes that take each other for the leader would else be asked for ever without a pause.
   private static let maximumHints = 3
 
-  private let seeds: [NodeAddress]
+  package let seeds: [NodeAddress]
   private let backOff: BackOff
   private var seed = 0
   /// Hints followed one after the other.

@@ -158,6 +158,8 @@ package struct NodeReport: Sendable, Hashable {
   package var clockProblem: String?
   /// `nil` while it has a leader, unless it has recovered its cluster; and for release 0.3.0 and earlier.
   package var recovery: RecoveryReport?
+  /// `nil` for release 0.6.0.
+  package var kafka: KafkaReport?
 
   package init(identity: NodeIdentity, address: String) {
     self.identity = identity
@@ -269,6 +271,7 @@ extension NodeReport {
     }
     self.retention = status.hasRetention ? RetentionReport(status.retention) : nil
     self.settings = status.settings
+    self.kafka = status.hasKafka ? KafkaReport(status.kafka) : nil
     self.queueProblems = status.queueProblems
     self.recovery = status.hasRecovery ? RecoveryReport(status.recovery) : nil
     self.memoryProblem = status.memoryProblem.nonEmpty

@@ -18,7 +18,7 @@ public struct BackOff: Sendable, Hashable {
   /// - Parameters:
   ///   - attempt: that failed, from 1.
   ///   - random: from 0 to 1.
-  func pause(after attempt: Int, random: Double = .random(in: 0..<1)) -> Duration {
+  package func pause(after attempt: Int, random: Double = .random(in: 0..<1)) -> Duration {
     // 2^20 is more than any maximum, and the shift cannot overflow.
     let full = min(self.initial * (1 << min(attempt - 1, 20)), self.maximum)
     return full * (1 - random / 2)

@@ -452,11 +452,40 @@ package nonisolated struct Proglog_Admin_V1_GetStatusResponse: @unchecked Sendab
     set {_uniqueStorage()._memoryProblem = newValue}
   }
 
+  /// Unset on nodes of release 0.6.0.
+  package var kafka: Proglog_Admin_V1_KafkaStatus {
+    get {_storage._kafka ?? Proglog_Admin_V1_KafkaStatus()}
+    set {_uniqueStorage()._kafka = newValue}
+  }
+  /// Returns true if `kafka` has been explicitly set.
+  package var hasKafka: Bool {_storage._kafka != nil}
+  /// Clears the value of `kafka`. Subsequent reads from it will return its default value.
+  package mutating func clearKafka() {_uniqueStorage()._kafka = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// Where Kafka's clients reach a node. Members ask each other for this, because anybody may be able to write into gossip.
+package nonisolated struct Proglog_Admin_V1_KafkaStatus: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The node has not opened its listeners yet, so the other fields are empty.
+  package var isStarting: Bool = false
+
+  /// HOST:PORT by the name of the listener.
+  package var listeners: Dictionary<String,String> = [:]
+
+  package var rack: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 /// What a recovery from this node keeps.
@@ -1535,7 +1564,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetStatusResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0\u{1}remote\0\u{3}queue_problems\0\u{3}clock_problem\0\u{3}members_without_room\0\u{1}recovery\0\u{2}\u{6}disk\0\u{4}\u{5}memory_problem\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}rpc_addr\0\u{3}cluster_id\0\u{1}state\0\u{1}term\0\u{3}leader_id\0\u{3}leader_rpc_addr\0\u{3}first_index\0\u{3}last_index\0\u{3}flushed_index\0\u{3}commit_index\0\u{3}start_offset\0\u{3}end_offset\0\u{1}members\0\u{3}configuration_index\0\u{3}configuration_is_committed\0\u{3}transfer_target\0\u{3}uncommitted_bytes\0\u{3}has_room\0\u{1}version\0\u{1}tls\0\u{3}last_term\0\u{1}problem\0\u{1}settings\0\u{3}log_end_offset\0\u{3}cluster_version\0\u{3}supported_version\0\u{1}archive\0\u{1}retention\0\u{1}remote\0\u{3}queue_problems\0\u{3}clock_problem\0\u{3}members_without_room\0\u{1}recovery\0\u{2}\u{6}disk\0\u{4}\u{5}memory_problem\0\u{1}kafka\0")
 
   fileprivate class _StorageClass {
     var _node: Proglog_Admin_V1_Node? = nil
@@ -1574,6 +1603,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
     var _recovery: Proglog_Admin_V1_RecoveryStatus? = nil
     var _disk: Proglog_Admin_V1_DiskStatus? = nil
     var _memoryProblem: String = String()
+    var _kafka: Proglog_Admin_V1_KafkaStatus? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1620,6 +1650,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       _recovery = source._recovery
       _disk = source._disk
       _memoryProblem = source._memoryProblem
+      _kafka = source._kafka
     }
   }
 
@@ -1674,6 +1705,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         case 34: try { try decoder.decodeSingularMessageField(value: &_storage._recovery) }()
         case 40: try { try decoder.decodeSingularMessageField(value: &_storage._disk) }()
         case 45: try { try decoder.decodeSingularStringField(value: &_storage._memoryProblem) }()
+        case 46: try { try decoder.decodeSingularMessageField(value: &_storage._kafka) }()
         default: break
         }
       }
@@ -1794,6 +1826,9 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
       if !_storage._memoryProblem.isEmpty {
         try visitor.visitSingularStringField(value: _storage._memoryProblem, fieldNumber: 45)
       }
+      try { if let v = _storage._kafka {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 46)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1839,10 +1874,51 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
         if _storage._recovery != rhs_storage._recovery {return false}
         if _storage._disk != rhs_storage._disk {return false}
         if _storage._memoryProblem != rhs_storage._memoryProblem {return false}
+        if _storage._kafka != rhs_storage._kafka {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Proglog_Admin_V1_KafkaStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".KafkaStatus"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_starting\0\u{1}listeners\0\u{1}rack\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.isStarting) }()
+      case 2: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.listeners) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.rack) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.isStarting != false {
+      try visitor.visitSingularBoolField(value: self.isStarting, fieldNumber: 1)
+    }
+    if !self.listeners.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.listeners, fieldNumber: 2)
+    }
+    if !self.rack.isEmpty {
+      try visitor.visitSingularStringField(value: self.rack, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: Proglog_Admin_V1_KafkaStatus, rhs: Proglog_Admin_V1_KafkaStatus) -> Bool {
+    if lhs.isStarting != rhs.isStarting {return false}
+    if lhs.listeners != rhs.listeners {return false}
+    if lhs.rack != rhs.rack {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

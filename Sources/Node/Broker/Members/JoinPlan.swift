@@ -31,7 +31,8 @@ package enum JoinPlan: Equatable {
   case wait(JoinWait)
   case refused(JoinRefusal)
 
-  package static func next(_ request: JoinRequest, status: NodeStatus) -> JoinPlan {
+  /// - Parameter isManaged: only an administrator adds and promotes members, so a node may change nothing but its address.
+  package static func next(_ request: JoinRequest, status: NodeStatus, isManaged: Bool = false) -> JoinPlan {
     // The leader already knows whatever this node knows of the cluster.
     guard status.raft.role.role == .leader, let configuration = status.configuration else {
       return .refused(.change(.notLeader(hint: status.raft.role.leader)))
@@ -41,6 +42,8 @@ package enum JoinPlan: Equatable {
     }
     guard status.raft.isConfigurationCommitted, status.raft.hasCommittedInTerm else { return .wait(.change) }
     switch step(request, configuration, status) {
+    case .change(.addLearner) where isManaged, .change(.promote) where isManaged, .change(.remove) where isManaged:
+      return .wait(.administrator)
     // Those that a transfer would refuse.
     case .change where status.raft.transferTarget != nil: return .wait(.transfer(to: status.raft.transferTarget))
     case let step: return step
@@ -99,6 +102,8 @@ package enum JoinWait: Equatable, CustomStringConvertible {
   case files(NodeID)
   /// A member of the same name, which lives.
   case nameInUse(Member)
+  /// Somebody to add or promote the node.
+  case administrator
 
   package var description: String {
     switch self {
@@ -107,6 +112,7 @@ package enum JoinWait: Equatable, CustomStringConvertible {
     case .log(let missing):
       "it lacks \(missing) log entries, or does not answer the leader; a learner becomes a voter once it has nearly all"
     case .files(let id): "\(id) does not have all merged files yet, or has lost segments: see 'logctl cluster status'"
+    case .administrator: "the leader has --membership managed: use 'logctl cluster add' and 'logctl cluster promote'"
     case .nameInUse(let member):
       "another node named \(member.peer.id) is a member and answers (at \(member.address), incarnation "
         + "\(member.peer.incarnation.hexadecimal)); give one of them another --node-name"

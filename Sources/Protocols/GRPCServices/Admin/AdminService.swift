@@ -1,4 +1,5 @@
 import Authorization
+import Basics
 package import Broker
 import LogFormat
 import NIOCore
@@ -17,17 +18,24 @@ package struct AdminService: Sendable {
   private let control: any ClusterControl
   private let fingerprints: @Sendable () -> NodeFingerprints?
   private let moreSettings: @Sendable () -> [String: String]
+  private let kafka: @Sendable () -> KafkaAdvertisement?
+  private let isManaged: Bool
   private let gate: Gate
   private let queues: Queues?
 
   /// - Parameters:
+  ///   - isManaged: whether only an administrator adds and promotes members.
   ///   - fingerprints: of the certificates in use; nil for a node without TLS.
   ///   - moreSettings: further settings of the status, such as the versions of reloaded files.
+  ///   - kafka: nil until the listeners are open.
   package init(
-    control: any ClusterControl, gate: Gate, queues: Queues? = nil,
+    control: any ClusterControl, gate: Gate, queues: Queues? = nil, isManaged: Bool = false,
     fingerprints: @escaping @Sendable () -> NodeFingerprints?,
-    moreSettings: @escaping @Sendable () -> [String: String] = { [:] }
+    moreSettings: @escaping @Sendable () -> [String: String] = { [:] },
+    kafka: @escaping @Sendable () -> KafkaAdvertisement? = { nil }
   ) {
+    self.kafka = kafka
+    self.isManaged = isManaged
     self.moreSettings = moreSettings
     self.control = control
     self.gate = gate
@@ -55,6 +63,10 @@ package struct AdminService: Sendable {
     response.settings.merge(moreSettings()) { $1 }
     if let recovery = control.recoveryStatus { response.recovery = .init(recovery) }
     response.queueProblems = queues?.problems ?? []
+    let advertisement = kafka()
+    response.kafka.isStarting = advertisement == nil
+    response.kafka.listeners = advertisement?.listeners.mapValues(\.description) ?? [:]
+    response.kafka.rack = advertisement?.rack ?? ""
     call.respond(with: response)
   }
 
@@ -115,7 +127,7 @@ package struct AdminService: Sendable {
         .permissionDenied,
         "the certificate belongs to \(caller.nodeName ?? "nobody"); it cannot join as \(request.peer.id)")
     }
-    let plan = JoinPlan.next(request, status: control.nodeStatus)
+    let plan = JoinPlan.next(request, status: control.nodeStatus, isManaged: isManaged)
     guard case .change(let change) = plan else { return answer(plan, to: request, call) }
     control.change(change) { result in
       guard case .failure(let refusal) = result else {

@@ -1,113 +1,152 @@
-package import Basics
-import Broker
+import Basics
+package import Broker
 import ConfigFiles
 import LogFormat
-import Raft
+package import Raft
 import ReplicaInterface
 import Synchronization
 
-/// Where members listen for Kafka's clients, as they say in gossip.
+/// Where members listen for Kafka's clients, as each has told this node over gRPC.
+///
+/// Gossip does not decide that: it needs no certificate, and has only 512 bytes for a member.
 package final class KafkaAddresses: Sendable {
-  private static let rackTag = "rack"
+  /// The outcome of asking a member.
+  package enum Answer: Sendable, Hashable {
+    case advertises(KafkaAdvertisement)
+    /// Release 0.6.0 tells its addresses only in gossip.
+    case inGossip
+    case failed
+  }
 
   private struct State {
-    /// These are keyed by the listeners' names.
-    var own: [String: HostPort] = [:]
+    var own: KafkaAdvertisement?
     var ownTags: [String: String] = [:]
-    var ownRack: String?
-    /// The same for each member that has told its listeners, by the member's name.
-    var others: [String: [String: HostPort]] = [:]
-    var racks: [String: String] = [:]
-    var failed: Set<String> = []
+    /// These two are keyed by the members' names.
+    var answers: [String: Answer] = [:]
+    var gossiped: [String: KafkaAdvertisement] = [:]
+    var failed: Set<Peer> = []
+    var awaitsAnswers: Bool
     var awaitsGossip: Bool
+
+    var others: [String: KafkaAdvertisement] {
+      answers.reduce(into: [:]) { others, entry in
+        switch entry.value {
+        case .advertises(let advertisement): others[entry.key] = advertisement
+        case .inGossip: others[entry.key] = gossiped[entry.key]
+        case .failed: break
+        }
+      }
+    }
+
+    /// Members of release 0.6.0 that were not met in gossip, as when they have joined by an RPC address.
+    var unheard: [String] { answers.filter { $0.value == .inGossip && gossiped[$0.key] == nil }.map(\.key) }
   }
 
   private let state: Mutex<State>
   private let listedRacks: @Sendable () -> [String: String]
 
   /// - Parameters:
-  ///   - awaitsGossip: whether the node is yet to ask for the others' addresses.
+  ///   - isLearning: whether the node is yet to ask for the others' addresses.
   ///   - listedRacks: the racks of members that advertise none, by their names.
-  package init(awaitsGossip: Bool = false, listedRacks: @escaping @Sendable () -> [String: String] = { [:] }) {
-    state = Mutex(State(awaitsGossip: awaitsGossip))
+  package init(isLearning: Bool = false, listedRacks: @escaping @Sendable () -> [String: String] = { [:] }) {
+    state = Mutex(State(awaitsAnswers: isLearning, awaitsGossip: isLearning))
     self.listedRacks = listedRacks
   }
 
-  /// Whether the node has just started, and could only guess where the others are. Clients close their connections to a broker that
-  /// a response omits or moves.
-  var awaitsGossip: Bool { state.withLock(\.awaitsGossip) }
+  /// Whether this node is about to learn where a member is. Clients close their connections to a broker that a response omits.
+  var isLearning: Bool { state.withLock { $0.awaitsAnswers || $0.awaitsGossip && !$0.unheard.isEmpty } }
 
-  /// The node has asked all whom it knows, and ``update(_:)`` has had their answers.
+  /// It is nil until the listeners are open.
+  package var own: KafkaAdvertisement? { state.withLock(\.own) }
+
+  /// The gossip tags by which members of release 0.6.0 learn ``own``: the first of these sets that fits.
+  package var tagChoices: [[String: String]] {
+    let tags = state.withLock(\.ownTags)
+    return [tags, ListenerTags.essential(of: tags)]
+  }
+
+  package func listen(at own: KafkaAdvertisement, rpcHost: String) {
+    state.withLock { state in
+      state.own = own
+      state.ownTags = ListenerTags.tags(own, rpcHost: rpcHost)
+    }
+  }
+
+  /// A member that fails to answer keeps its last addresses, because it may be back soon.
+  package func note(_ answer: Answer, of member: String) {
+    state.withLock { state in
+      if answer != .failed || state.answers[member] == nil { state.answers[member] = answer }
+    }
+  }
+
+  /// - Parameter members: those whose answers are worth a wait. It is nil while the members are not known.
+  package func expect(_ members: [String]?) {
+    state.withLock { state in state.awaitsAnswers = members?.contains { state.answers[$0] == nil } ?? true }
+  }
+
+  /// Takes in the nodes that gossip lists.
+  package func hear(_ nodes: [(peer: Peer, isAlive: Bool, tags: [String: String])]) {
+    let alive = nodes.filter(\.isAlive)
+    let found = alive.compactMap { node in ListenerTags.advertisement(in: node.tags).map { (node.peer.id.name, $0) } }
+    state.withLock { state in
+      state.gossiped = state.gossiped.filter { state.answers[$0.key] == .inGossip }.merging(found) { $1 }
+      // One member's answer tells of all.
+      if alive.count > 1 { state.awaitsGossip = false }
+      state.failed = Set(nodes.filter { !$0.isAlive }.map(\.peer))
+    }
+  }
+
+  /// The node has asked all whom it knows, and ``hear(_:)`` has had their answers.
   package func noteGossipWasAsked() { state.withLock { $0.awaitsGossip = false } }
 
-  /// - Parameter addresses: are where this node's listeners are reached, by their names.
-  package func listen(at addresses: [String: HostPort], rpcHost: String, rack: String?) {
-    state.withLock { state in
-      state.own = addresses
-      state.ownRack = rack
-      state.ownTags = ListenerTags.tags(addresses, rpcHost: rpcHost)
-      state.ownTags[Self.rackTag] = rack
-    }
-  }
+  /// The nodes that were asked and have never answered.
+  var silentNodes: Set<String> { state.withLock { Set($0.answers.filter { $0.value == .failed }.keys) } }
 
-  /// The gossip tags that advertise this node's listeners and rack.
-  package var tags: [String: String] { state.withLock(\.ownTags) }
-
-  /// Returns those of ``tags`` that are kept if not all fit: a further listener must not cost the first one its address.
-  package static func essential(of tags: [String: String]) -> [String: String] {
-    tags.filter { [rackTag, ListenerTags.defaultKey].contains($0.key) }
-  }
-
-  /// - Parameter members: the tags of those that are alive, by their names. Of others the last address is kept, for they may be back soon.
-  package func update(_ members: [(name: String, tags: [String: String])]) {
-    let found = members.compactMap { member in
-      ListenerTags.addresses(in: member.tags).map { (member.name, $0) }
-    }
-    state.withLock { state in
-      state.others.merge(found) { $1 }
-      // One member's answer tells of all.
-      if members.count > 1 { state.awaitsGossip = false }
-      state.failed = Set(state.others.keys).subtracting(members.map(\.name))
-      for member in members { state.racks[member.name] = member.tags[Self.rackTag] }
-    }
-  }
-
-  /// Returns the nodes that have told their listeners, and have none of this name. Earlier releases do not tell `external`.
+  /// Returns the nodes that have told their listeners, and have none of this name. No node tells `external`.
   func nodes(lacking listener: String) -> Set<String> {
     guard listener != KafkaListener.externalName else { return [] }
-    return state.withLock { Set($0.others.filter { $0.value[listener] == nil }.keys) }
+    return Set(state.withLock(\.others).filter { $0.value.listeners[listener] == nil }.keys)
   }
 
   /// Returns the addresses that nodes have told for a listener, by the nodes' names.
   func told(on listener: String, own: String) -> [String: HostPort] {
+    advertisements(own: own).compactMapValues { $0.listeners[listener] }
+  }
+
+  private func advertisements(own: String) -> [String: KafkaAdvertisement] {
     state.withLock { state in
-      var told = state.others.compactMapValues { $0[listener] }
-      told[own] = state.own[listener]
-      return told
+      var all = state.others
+      all[own] = state.own
+      return all
     }
   }
 
   /// The members as they are told to the clients of a listener.
   func cluster(_ status: NodeStatus, on listener: ServedListener) -> KafkaCluster {
     let own = status.peer.id.name
+    let (failed, unheard) = state.withLock { ($0.failed, $0.unheard) }
     // Gossip takes seconds to notice, and knows nothing of a member that joined by an RPC address.
-    let unreached =
-      status.configuration?.members.map(\.peer).filter { status.reached[$0] == nil && !status.untried.contains($0) }
-      .map(\.id.name) ?? []
+    let down = status.configuration?.members.map(\.peer).filter {
+      failed.contains($0) || status.reached[$0] == nil && !status.untried.contains($0)
+    }
     let lacking = nodes(lacking: listener.name)
     let listed = listener.addressBook?.contents.members.filter { !lacking.contains($0.key) }
-    let told = told(on: listener.name, own: own)
-    // A listener with an address of its own may be for clients that must not be told a member's gRPC host.
-    let mayGuess = listener.name == KafkaListener.defaultName || listener.settings.addresses == .own(nil)
-    let cluster = state.withLock { state in
-      var racks = state.racks
-      racks[own] = state.ownRack
-      racks.merge(listedRacks()) { advertised, listed in advertised.isEmpty ? listed : advertised }
-      return KafkaCluster(
-        status, addresses: listed?.compactMapValues { HostPort($0) } ?? told,
-        usualPort: mayGuess ? told[own]?.port : nil, lacking: lacking,
-        racks: racks, failed: state.failed.union(unreached))
+    var told = told(on: listener.name, own: own)
+    // As in release 0.6.0, such a member is taken to have this node's port, unless that would be another member's address.
+    if let port = told[own]?.port,
+      listener.name == KafkaListener.defaultName || listener.settings.addresses == .own(nil)
+    {
+      for name in unheard {
+        let guess = status.configuration?[NodeID(name)].flatMap { HostPort($0.address) }
+          .map { HostPort(host: $0.host, port: port) }
+        if let guess, !told.values.contains(guess) { told[name] = guess }
+      }
     }
+    let racks = advertisements(own: own).compactMapValues(\.rack)
+      .merging(listedRacks()) { advertised, listed in advertised.isEmpty ? listed : advertised }
+    let cluster = KafkaCluster(
+      status, addresses: listed?.compactMapValues { HostPort($0) } ?? told, racks: racks,
+      failed: Set(down?.map(\.id.name) ?? []))
     return listener.sharedAddress.map(cluster.asOneBroker) ?? cluster
   }
 }

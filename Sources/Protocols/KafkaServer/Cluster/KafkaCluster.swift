@@ -37,25 +37,15 @@ struct KafkaCluster: Hashable, Sendable {
   private let ownNodeLeads: Bool
 
   /// - Parameters:
-  ///   - addresses: where members listen for Kafka's clients, by their names.
-  ///   - usualPort: of a member without an address, which was joined by its RPC address and not met in gossip; nil: it is left out.
-  ///   - lacking: members that are known not to have the listener, so that no address is guessed for them.
+  ///   - addresses: where members listen for Kafka's clients, by their names. A member without one is not a broker.
   ///   - failed: members that gossip takes for dead, or that this node cannot connect to.
-  init(
-    _ status: NodeStatus, addresses: [String: HostPort], usualPort: Int? = nil, lacking: Set<String> = [],
-    racks: [String: String] = [:], failed: Set<String> = []
-  ) {
+  init(_ status: NodeStatus, addresses: [String: HostPort], racks: [String: String] = [:], failed: Set<String> = []) {
     id = status.clusterID.map(ClusterID.forKafka)
     // Clients ignore what comes from an epoch before one that they know, so a term beyond 32 bits must not wrap.
     term = Int32(clamping: status.raft.role.term.rawValue)
     let own = status.peer.id.name
     ownNodeLeads = status.leader?.peer == status.peer
-    let members: [(name: String, rpcAddress: String)] =
-      status.configuration?.members.map { ($0.peer.id.name, $0.address) } ?? [(own, status.address)]
-    let located = Self.locate(
-      members.filter { addresses[$0.name] != nil || !lacking.contains($0.name) }, known: addresses, usualPort: usualPort
-    )
-    for (name, _) in members {
+    for name in status.configuration?.members.map(\.peer.id.name) ?? [own] {
       // `east-1` and `west-1` cannot both have 1.
       let number = replicas.contains(Self.number(of: name)) ? Self.hashedNumber(of: name) : Self.number(of: name)
       replicas.append(number)
@@ -66,7 +56,7 @@ struct KafkaCluster: Hashable, Sendable {
       }
       let leads = name == status.leader?.peer.id.name
       if leads || name == own || follower?.isActive == true || !failed.contains(name) { alive.append(number) }
-      guard let address = located[name] else { continue }
+      guard let address = addresses[name] else { continue }
       brokers.append(.init(id: number, host: address.host, port: Int32(address.port), rack: racks[name]))
       if leads { leader = number }
       if let follower, follower.isActive, follower.isReplicating, !follower.refusesEntries { followers[number] = name }
@@ -100,19 +90,6 @@ struct KafkaCluster: Hashable, Sendable {
     var cluster = self
     cluster.offline = replicas.filter { $0 != leader }
     return cluster
-  }
-
-  /// Adds a guess for each member without a known address, unless another member would have the same. librdkafka takes brokers with one
-  /// address for one broker, and then waits forever for the leader.
-  private static func locate(
-    _ members: [(name: String, rpcAddress: String)], known: [String: HostPort], usualPort: Int?
-  ) -> [String: HostPort] {
-    guard let usualPort else { return known }
-    var all: [String: HostPort] = [:]
-    for (name, rpcAddress) in members {
-      all[name] = known[name] ?? HostPort(rpcAddress).map { HostPort(host: $0.host, port: usualPort) }
-    }
-    return all.filter { name, address in known[name] != nil || all.values.count { $0 == address } == 1 }
   }
 
   /// The members that are listed for a topic, though all have its records. They follow from the leader alone, so that all nodes agree.

@@ -51,6 +51,13 @@ final class ListenerReview {
       )
     }
     guard case .own = listener.settings.addresses else { return nil }
+    let silent = members.filter(addresses.silentNodes.contains)
+    guard silent.isEmpty else {
+      return (
+        "its addresses on \(silent.joined(separator: ", ")) are not known, so its clients are not told them",
+        "let this node call the gRPC API of those members"
+      )
+    }
     let told = addresses.told(on: listener.name, own: broker.cluster.nodeStatus.peer.id.name)
     let sharing = members.filter { name in told[name] != nil && members.count { told[$0] == told[name] } > 1 }
     guard !sharing.isEmpty else { return nil }

@@ -76,7 +76,7 @@ package struct KafkaPorts: Service {
 
   /// Without a listener it ends at once. The node still keeps groups and transactions.
   package func run() async throws {
-    guard !handlers.listeners.isEmpty else { return }
+    guard !handlers.listeners.isEmpty else { return advertise([:]) }
     let connections = try await eventLoop.submit { [eventLoop, handlers] in
       NIOLoopBound(KafkaConnections(handlers), eventLoop: eventLoop)
     }.get()
@@ -116,12 +116,17 @@ package struct KafkaPorts: Service {
       case .own(nil), .shared, .file: advertised[listener.name] = HostPort(host: settings.advertisedHost, port: port)
       }
     }
-    handlers.addresses.listen(at: advertised, rpcHost: settings.advertisedHost, rack: settings.rack)
+    advertise(advertised)
     metadata["advertised"] = (handlers.listeners[0].sharedAddress ?? advertised[handlers.listeners[0].name]).map {
       "\($0)"
     }
     logger.info("serving Kafka's clients", metadata: metadata)
     onListening(first)
+  }
+
+  private func advertise(_ listeners: [String: HostPort]) {
+    handlers.addresses.listen(
+      at: KafkaAdvertisement(listeners: listeners, rack: settings.rack), rpcHost: settings.advertisedHost)
   }
 
   /// When nodes share a machine, the first gets the default port and tells clients where the others are.

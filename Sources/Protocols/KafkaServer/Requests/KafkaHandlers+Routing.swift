@@ -27,8 +27,8 @@ enum KafkaRoute: Hashable {
 }
 
 extension KafkaHandlers {
-  /// Gossip usually answers a starting node within a few of these.
-  private static let gossipCheckInterval = TimeAmount.milliseconds(20)
+  /// The members usually answer a starting node within a few of these.
+  private static let addressCheckInterval = TimeAmount.milliseconds(20)
 
   func route(_ api: KafkaAPI, _ call: KafkaCall, _ body: ByteBuffer) throws(MalformedFields) {
     let route = RequestTable[api].route
@@ -83,8 +83,8 @@ extension KafkaHandlers {
   func whenLed(_ call: KafkaCall, orElse refuse: (() -> Void)? = nil, _ next: @escaping () -> Void) {
     guard !call.isEnded else { return }
     switch leaderWatch.value.contact {
-    case .led where addresses.awaitsGossip && broker.cluster.nodeStatus.configuration?.members.count != 1:
-      call.eventLoop.assumeIsolated().scheduleTask(in: Self.gossipCheckInterval) {
+    case .led where addresses.isLearning && broker.cluster.nodeStatus.configuration?.members.count != 1:
+      call.eventLoop.assumeIsolated().scheduleTask(in: Self.addressCheckInterval) {
         self.whenLed(call, orElse: refuse, next)
       }
     case .led: next()

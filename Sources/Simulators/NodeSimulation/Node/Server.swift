@@ -91,10 +91,11 @@ final class Server {
       name: KafkaListener.defaultName, port: 9092,
       security: ListenerSecurity(
         usesTLS: settings.checksAccess, logins: settings.checksAccess ? [.certificate, .password] : [.anonymous]))
-    addresses.listen(
-      at: [listener.name: HostPort(host: Self.name(of: host), port: listener.port)], rpcHost: Self.name(of: host),
-      rack: nil)
-    addresses.update((0..<settings.nodes).map { (Self.name(of: $0), ["kafka": Self.kafkaAddress(of: $0)]) })
+    func advertisement(of host: Int) -> KafkaAdvertisement {
+      KafkaAdvertisement(listeners: [listener.name: HostPort(host: Self.name(of: host), port: listener.port)])
+    }
+    addresses.listen(at: advertisement(of: host), rpcHost: Self.name(of: host))
+    for other in 0..<settings.nodes { addresses.note(.advertises(advertisement(of: other)), of: Self.name(of: other)) }
     var kafka = KafkaHandlers.Settings(
       electionTimeout: settings.raft.electionTimeout, retention: settings.retention, listeners: [listener])
     if settings.mishap == .busyLeader { kafka.busyBytes = Mishap.busyLeaderBytes }
