@@ -26,10 +26,25 @@ struct ValidCertificatesTests {
     ] as [(String, Int64?, Bool)])
   func decisions(subject: String, start: Int64?, isAccepted: Bool) throws {
     let valid = try ValidCertificates(bytes: Array(Self.yaml.utf8))
+    var identity = try #require(Identity(subject: Subject(subject), profile: .client))
+    identity.certifiedFrom = start
+    #expect((valid.refusal(of: identity) == nil) == isAccepted)
+  }
+
+  @Test(
+    "an administrator or a node is revoked by its name or with its profile, and by no other pattern",
+    arguments: [
+      ("ann: none", [.client, .admin, .node]), ("ann: 1970-01-01T00:01:41Z", [.client, .admin, .node]),
+      ("ann: 1970-01-01T00:01:40Z", []), ("'*': none", [.client]), ("'a*': none", [.client]),
+      ("'admin:ann': none", [.admin]), ("'node:a*': none", [.node]), ("'admin:*': none, 'admin:ann': all", []),
+      ("ann: none, 'admin:*': all, 'node:*': all", [.client]),
+    ] as [(String, [Identity.Profile])])
+  func profiles(entries: String, refused: [Identity.Profile]) throws {
+    let valid = try ValidCertificates(bytes: Array("subjects: {\(entries)}".utf8))
     for profile in [Identity.Profile.client, .node, .admin] {
-      var identity = try #require(Identity(subject: Subject(subject), profile: profile))
-      identity.certifiedFrom = start
-      #expect((valid.refusal(of: identity) == nil) == (isAccepted || profile != .client))
+      var identity = try #require(Identity(subject: Subject("ann"), profile: profile))
+      identity.certifiedFrom = 100
+      #expect((valid.refusal(of: identity) != nil) == refused.contains(profile), "\(profile)")
     }
   }
 

@@ -20,6 +20,7 @@ struct CertificateValidity: Sendable, Hashable {
   static let file = "valid-certificates.yaml"
   private static let listed = "spec.users"
   private static let otherTeamUsers = "  \"*/*\": none\n"
+  private static let exemptions = "  \"admin:*\": all\n  \"node:*\": all\n"
   private static let removed = "removed"
   /// How many names that have left `spec.users` are remembered: at most 100 KiB of the ConfigMap.
   static let mostRemoved = 1024
@@ -97,7 +98,10 @@ struct CertificateValidity: Sendable, Hashable {
       let from = entry.from.map { DateText.text(Date(seconds: $0)) } ?? "all"
       return "  \(subject.quotedForYAML): \(from) # \(entry.owner)\n"
     }
-    return "subjects:\n" + lines.joined() + (isOfIssuer ? "" : Self.otherTeamUsers)
+    // A name of `spec.users` may also be that of a server, the operator or a copier, whose certificates must stay valid.
+    let mayHitOthers = entries.contains { $0.value.from != nil && Syntax.isUserName($0.key) }
+    return "subjects:\n" + lines.joined() + (mayHitOthers ? Self.exemptions : "")
+      + (isOfIssuer ? "" : Self.otherTeamUsers)
   }
 
   private static func entries(in text: String) -> [String: Entry] {

@@ -200,6 +200,8 @@ import Yams
     apply()
     try await settle()
     #expect(try !isAccepted(first))
+    // A server or the operator may have the same name.
+    #expect(file("valid-certificates.yaml").contains("  \"admin:*\": all\n  \"node:*\": all\n"))
     apply(["users": [["name": "alice"]]])
     try await settle()
     #expect(try !isAccepted(first) && isAccepted(certificate("log-user-alice", in: "default")))

@@ -60,8 +60,10 @@ package final class AccessControl: Sendable {
       let identity = Identity(subject: Subject(subject ?? "a node without a name"), profile: .node)
       return identity.map { Principal(identity: $0, nodeName: certificate.commonName) }
     case .admin:
-      return Identity(subject: Subject(subject ?? "an administrator without a name"), profile: .admin)
-        .map { Principal(identity: $0) }
+      let name = subject ?? certificate.commonName ?? "an administrator without a name"
+      var identity = Identity(subject: Subject(name), profile: .admin)
+      identity?.certifiedFrom = Int64(certificate.notBefore.timeIntervalSince1970)
+      return identity.map { Principal(identity: $0) }
     case .client, .server:
       var identity = subject.flatMap { Identity(subject: Subject($0), profile: .client) }
       identity?.certifiedFrom = Int64(certificate.notBefore.timeIntervalSince1970)
@@ -110,6 +112,15 @@ package final class AccessControl: Sendable {
     guard let reason = validCertificates?.contents.refusal(of: identity) else { return nil }
     revoked.increment()
     return reason
+  }
+
+  /// Why a node's certificate is no longer accepted; nil if it is, or is not a node's. Its connections are refused, because
+  /// what nodes send each other is not checked message by message.
+  package func revocation(ofNode certificate: CertificateIdentity) -> String? {
+    guard certificate.role == .node, let name = certificate.commonName else { return nil }
+    var identity = Identity(subject: Subject(name), profile: .node)
+    identity?.certifiedFrom = Int64(certificate.notBefore.timeIntervalSince1970)
+    return identity.flatMap { validCertificates?.contents.refusal(of: $0) }
   }
 
   /// - Parameters:

@@ -4,7 +4,7 @@ import ConfigFiles
 import FoundationEssentials
 import Yams
 
-/// Which client certificates of the cluster's CA are accepted, by their subject and the time from which they are valid.
+/// Which certificates of the cluster's CA are accepted, by their subject and the time from which they are valid.
 /// A time instead of serial numbers: renewed certificates need no entry, and the file does not grow with those that are replaced.
 package struct ValidCertificates: Sendable, Hashable {
   enum Rule: Sendable, Hashable {
@@ -23,14 +23,20 @@ package struct ValidCertificates: Sendable, Hashable {
   private var rules: [String: Rule] = [:]
   /// For the other subjects, in the order of the file.
   private var patterns: [Pattern] = []
+  /// The entries that begin with one of `profilePrefixes`, without that. Names come before patterns.
+  private var byProfile: [Identity.Profile: [Pattern]] = [:]
 
   package var count: Int { rules.count + patterns.count }
 
-  /// Why the identity's certificate is not accepted; nil if it is. Nodes and administrators are always accepted, so that
-  /// a mistake in the file neither splits the cluster nor locks out the person who is to repair it.
+  /// Why the identity's certificate is not accepted; nil if it is.
   func refusal(of identity: Identity) -> String? {
-    guard identity.profile == .client, let start = identity.certifiedFrom, count > 0 else { return nil }
+    guard let start = identity.certifiedFrom, count > 0 else { return nil }
     let subject = identity.subject.text
+    guard identity.profile == .client else {
+      // A pattern that is meant for clients must neither split the cluster nor lock out the person who is to repair it.
+      let rule = byProfile[identity.profile]?.first { Self.matches(subject, $0.text) }?.rule ?? rules[subject]
+      return Self.refusal(by: rule ?? .all, of: subject, from: start)
+    }
     let entry = rules.index(forKey: subject).map { rules[$0] }
     if let entry {
       let refusal = Self.refusal(by: entry.value, of: subject, from: start)
@@ -91,6 +97,8 @@ extension ValidCertificates {
   private static let maximumFileBytes = 1 << 20
   /// Each call of a subject without an entry goes through all of them.
   private static let maximumPatterns = 16
+  /// They are part of a subject, and not sections of the file, which release 0.6.0 would refuse.
+  private static let profilePrefixes: [(String, Identity.Profile)] = [("admin:", .admin), ("node:", .node)]
   private static let shape = #"write "subjects:", and below it lines such as "ann: 2026-11-21T15:04:05Z""#
 
   /// The file in the directory of the policy. It need not exist.
@@ -121,6 +129,11 @@ extension ValidCertificates {
     let subject = name.scalar?.string ?? ""
     guard !subject.isEmpty else { throw EditedFileError(at: name, "a subject has no name", Self.shape) }
     let rule = try Self.rule(value)
+    for (prefix, profile) in Self.profilePrefixes where subject.hasPrefix(prefix) {
+      let position = subject.contains("*") ? byProfile[profile]?.count ?? 0 : 0
+      byProfile[profile, default: []].insert(
+        Pattern(text: String(subject.dropFirst(prefix.count)), rule: rule), at: position)
+    }
     guard subject.contains("*") else {
       rules[subject] = rule
       return
