@@ -153,7 +153,9 @@ struct PortMultiplexer: Sendable {
   private func attach(
     _ channel: any Channel, _ lease: ConnectionLease, _ security: NodeSecurity, to server: RPCServer
   ) throws {
-    let certificate = try security.tls.secureClient(channel, lease: lease)
+    let certificate = try security.tls.secureClient(channel, lease: lease) {
+      server.retire(channel, within: $0.timeLeft)
+    }
     // TLS keeps what arrives while it verifies a certificate, and passes it on in a task of its own. That may be hundreds of calls.
     try scheduler?.scheduleReads(of: channel, for: lease, at: .last)
     try server.attach(

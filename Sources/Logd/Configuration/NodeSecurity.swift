@@ -25,12 +25,6 @@ package struct NodeSecurity: Sendable {
   /// - Throws: what is wrong with a file: a node does not start half protected.
   static func load(_ configuration: NodeConfiguration, logger: Logger) async throws -> NodeSecurity? {
     guard let server = configuration.serverTLS, let peer = configuration.peerTLS else { return nil }
-    var tls = try await NodeTLS(server: server, peer: peer, reports: HandshakeReports(logger: logger))
-    for listener in configuration.kafkaListeners {
-      guard let files = listener.certificate else { continue }
-      tls.listeners[listener.name] = await ListenerTLS(
-        listener: listener.name, certificate: files.chain, key: files.key, server: tls.server, logger: logger)
-    }
     let policy = try configuration.access.map {
       try ReloadablePolicy(PolicyFiles(modelPath: $0.model, policyPath: $0.policy))
     }
@@ -47,6 +41,13 @@ package struct NodeSecurity: Sendable {
     case .replaced(let valid):
       logger.info("valid certificates are restricted", metadata: ["subjects": "\(valid.count)"])
     case .unchanged, nil: break
+    }
+    let watch = CertificateWatch(logger: logger) { access.revocation(ofNode: $0) }
+    var tls = try await NodeTLS(server: server, peer: peer, watch: watch, reports: HandshakeReports(logger: logger))
+    for listener in configuration.kafkaListeners {
+      guard let files = listener.certificate else { continue }
+      tls.listeners[listener.name] = await ListenerTLS(
+        listener: listener.name, certificate: files.chain, key: files.key, server: tls.server, logger: logger)
     }
     let tokens = try await configuration.tokens.verifier(logger: logger)
     tls.takesTokens = tokens != nil

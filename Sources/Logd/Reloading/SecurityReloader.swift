@@ -7,8 +7,8 @@ import Logging
 import NIOPosix
 import Transport
 
-/// Takes up new certificates and new rules while the node runs. Connections that are open keep what they began with; rules are for
-/// every call from then on. What is wrong changes nothing.
+/// Takes up new certificates and new rules while the node runs. Open connections keep their certificates while those are
+/// accepted; rules are for every call from then on. What is wrong changes nothing.
 struct SecurityReloader {
   private let security: NodeSecurity
   /// Threads that may wait for the disk.
@@ -43,6 +43,7 @@ struct SecurityReloader {
     for listener in security.tls.listeners.values { await listener.reload(trigger) }
     // Before the rules, so that a revoked certificate never has those of a new user of the same name.
     await validCertificates?.reloadIfChanged(trigger)
+    security.tls.watch.review()
     await reloadRules(trigger)
   }
 

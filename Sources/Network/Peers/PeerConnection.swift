@@ -14,6 +14,8 @@ protocol PeerConnectionOwner: AnyObject {
   /// The one who was dialed refuses.
   func refused(_ connection: PeerConnection, _ refusal: HelloRefusal, by peer: Peer?)
   func received(_ message: Message, on connection: PeerConnection)
+  /// It is time to replace it, because a certificate is about to end.
+  func expiring(_ connection: PeerConnection)
   /// It is closing because of what came, or of what did not come.
   func failed(_ connection: PeerConnection, _ error: any Error)
   /// It is gone. Once, and the last call.
@@ -120,6 +122,11 @@ package final class PeerConnection: ChannelInboundHandler {
   private static let headsShare = 8
   /// One read takes up to this, in bytes: a large frame comes in a few.
   private static let maximumReadBytes = 256 << 10
+  /// When a connection that is ending is replaced, as a part of the time that is left. The dialer goes first, because it loses
+  /// nothing. The acceptor closes it if the dialer has not, as one of release 0.6.0. Both choose at random, so that two nodes keep
+  /// another connection meanwhile, and no two followers doubt their leader at once.
+  private static let dialersTurn = 0.0..<0.2
+  private static let acceptorsTurn = 0.5..<0.9
 
   init(
     side: Side, certificate: Certificate?, limits: Limits, metrics: PeerMetrics, owner: any PeerConnectionOwner
@@ -201,6 +208,14 @@ extension PeerConnection {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) { fail(error) }
+
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    guard let ending = event as? ConnectionEnding else { return context.fireUserInboundEventTriggered(event) }
+    guard phase == .open else { return }
+    let delay = ending.timeLeft.part(.random(in: isDialed ? Self.dialersTurn : Self.acceptorsTurn))
+    deadline?.cancel()
+    deadline = context.eventLoop.assumeIsolated().scheduleTask(in: delay) { self.owner.expiring(self) }
+  }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     guard phase != .closed else { return }

@@ -113,6 +113,11 @@ extension PeerHub: PeerConnectionOwner {
     step(link, .refused(refusal, attempt: link.state.attempt))
   }
 
+  func expiring(_ connection: PeerConnection) {
+    guard let link = link(of: connection) else { return connection.close() }
+    step(link, .expiring(attempt: link.state.attempt))
+  }
+
   func failed(_ connection: PeerConnection, _ error: any Error) {
     // A connection that broke is no fault of what came over it.
     let isBroken = error is IOError || error is ChannelError

@@ -43,6 +43,8 @@ struct PeerLinkState: Hashable, Sendable {
     case welcomed(attempt: UInt64)
     case refused(HelloRefusal, attempt: UInt64)
     case addressChanged
+    /// A certificate of the connection is about to end.
+    case expiring(attempt: UInt64)
     case stop
   }
 
@@ -90,7 +92,10 @@ struct PeerLinkState: Hashable, Sendable {
       return [.close, wait(random)]
     case (.connecting, .failed(attempt)), (.greeting, .failed(attempt)): return [wait(random)]
     case (.ready, .failed(attempt)): return [.lost, wait(random)]
-    case (_, .timerFired), (_, .failed), (_, .welcomed), (_, .refused): return []
+    // It is not `lost`, which a follower takes for the end of its leader. What was sent still arrives, and later messages take
+    // the connection that the peer has dialed.
+    case (.ready, .expiring(attempt)): return [.close, connect()]
+    case (_, .timerFired), (_, .failed), (_, .welcomed), (_, .refused), (_, .expiring): return []
     }
   }
 

@@ -13,6 +13,7 @@ package final class BridgedChannel: Channel, @unchecked Sendable {  // Only `eve
     case secured(CertificateIdentity?)
     case read([ByteBuffer])
     case inputClosed
+    case ending(ConnectionEnding)
     case failed(any Error)
   }
 
@@ -69,6 +70,7 @@ package final class BridgedChannel: Channel, @unchecked Sendable {  // Only `eve
       pipeline.fireChannelReadComplete()
       pipeline.read()
     case .inputClosed: pipeline.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
+    case .ending(let ending): pipeline.fireUserInboundEventTriggered(ending)
     case .failed(let error): pipeline.fireErrorCaught(error)
     }
   }
@@ -272,6 +274,7 @@ private final class SocketEnd: ChannelDuplexHandler, @unchecked Sendable {  // O
     postInput()
     if case TLSUserEvent.handshakeCompleted = event { post(.secured(identify?())) }
     if case ChannelEvent.inputClosed = event { post(.inputClosed) }
+    if let ending = event as? ConnectionEnding { post(.ending(ending)) }
   }
 
   private func postInput() {

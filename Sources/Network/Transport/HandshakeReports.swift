@@ -75,8 +75,12 @@ final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHandler {
   private let port: HandshakeReports.Port
   private let reports: HandshakeReports
   private let lease: ConnectionLease?
+  private let onCompleted: () -> Void
 
-  init(port: HandshakeReports.Port, reports: HandshakeReports, lease: ConnectionLease?) {
+  init(
+    port: HandshakeReports.Port, reports: HandshakeReports, lease: ConnectionLease?, onCompleted: @escaping () -> Void
+  ) {
+    self.onCompleted = onCompleted
     self.port = port
     self.reports = reports
     self.lease = lease
@@ -86,6 +90,7 @@ final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHandler {
     // First: a handler that is removed has no next one.
     context.fireUserInboundEventTriggered(event)
     if case TLSUserEvent.handshakeCompleted = event {
+      onCompleted()
       context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
     }
   }

@@ -1,10 +1,12 @@
 package import Certificates
+import FoundationEssentials
 package import NIOCore
 
 /// Gives connections their TLS: one set of files for clients, another for nodes. Each can be replaced while the node runs.
 package struct NodeTLS: Sendable {
   package let server: ReloadableTLS
   package let peer: ReloadableTLS
+  package let watch: CertificateWatch
   let reports: HandshakeReports
   /// The certificates that Kafka's listeners have of their own, by the listeners' names.
   package var listeners: [String: ListenerTLS] = [:]
@@ -12,7 +14,10 @@ package struct NodeTLS: Sendable {
   package var takesTokens = false
 
   /// - Throws: `TLSMaterialError` for files that are wrong.
-  package init(server: NodeTLSFiles, peer: NodeTLSFiles, reports: HandshakeReports) async throws {
+  package init(
+    server: NodeTLSFiles, peer: NodeTLSFiles, watch: CertificateWatch, reports: HandshakeReports
+  ) async throws {
+    self.watch = watch
     self.server = try await ReloadableTLS(server.sources, profile: .server)
     self.peer = try await ReloadableTLS(peer.sources, profile: .node)
     self.reports = reports
@@ -27,9 +32,13 @@ package struct NodeTLS: Sendable {
 
   /// For one who calls the gRPC API.
   ///
+  /// - Parameter onEnding: gets the event in place of the pipeline, on any thread.
   /// - Returns: who that is, once the handshake is through.
-  package func secureClient(_ channel: any Channel, lease: ConnectionLease) throws -> () -> CertificateIdentity? {
-    try secure(channel, server.current, for: takesTokens ? .guest : .client, port: .rpc, lease: lease)
+  package func secureClient(
+    _ channel: any Channel, lease: ConnectionLease, onEnding: @escaping @Sendable (ConnectionEnding) -> Void
+  ) throws -> () -> CertificateIdentity? {
+    try secure(
+      channel, server.current, for: takesTokens ? .guest : .client, port: .rpc, lease: lease, onEnding: onEnding)
   }
 
   /// For a client of Kafka.
@@ -59,27 +68,39 @@ package struct NodeTLS: Sendable {
   /// - Parameter host: what its certificate has to name.
   /// - Returns: who that is, once the handshake is through.
   package func secureDialed(_ channel: any Channel, host: String) throws -> () -> CertificateIdentity? {
-    let pipeline = channel.pipeline.syncOperations
-    try peer.current.addClientHandlers(to: pipeline, serverName: host, requiring: .node)
-    return try watch(pipeline, .dialed)
+    let contexts = peer.current
+    try contexts.addClientHandlers(
+      to: channel.pipeline.syncOperations, serverName: host, requiring: .node, revocation: watch.revocation)
+    return try follow(channel, contexts, .dialed)
   }
 
   private func secure(
     _ channel: any Channel, _ contexts: TLSContexts, for caller: TLSContexts.Caller, port: HandshakeReports.Port,
-    lease: ConnectionLease? = nil
+    lease: ConnectionLease? = nil, onEnding: (@Sendable (ConnectionEnding) -> Void)? = nil
   ) throws -> () -> CertificateIdentity? {
     let pipeline = channel.pipeline.syncOperations
-    try contexts.addServerHandlers(to: pipeline, for: caller)
+    try contexts.addServerHandlers(to: pipeline, for: caller, revocation: watch.revocation)
     // Members have few connections, and large writes are their usual work.
     if port != .peer { try pipeline.addHandler(PiecewiseFlushHandler()) }
-    return try watch(pipeline, port, lease: lease)
+    return try follow(channel, contexts, port, lease: lease, onEnding: onEnding)
   }
 
-  private func watch(
-    _ pipeline: ChannelPipeline.SynchronousOperations, _ port: HandshakeReports.Port, lease: ConnectionLease? = nil
+  private func follow(
+    _ channel: any Channel, _ contexts: TLSContexts, _ port: HandshakeReports.Port, lease: ConnectionLease? = nil,
+    onEnding: (@Sendable (ConnectionEnding) -> Void)? = nil
   ) throws -> () -> CertificateIdentity? {
+    let pipeline = channel.pipeline.syncOperations
     let admission = try pipeline.handler(type: PeerAdmissionHandler.self)
-    try pipeline.addHandler(HandshakeWatcher(port: port, reports: reports, lease: lease), position: .after(admission))
+    let watcher = HandshakeWatcher(port: port, reports: reports, lease: lease) {
+      guard let (identity, validity) = admission.peer else { return }
+      let isOfNodes = port == .peer || port == .dialed
+      let connection = CertificateWatch.Connection(
+        channel: channel, peer: identity, validity: validity, files: isOfNodes ? peer : server,
+        onEnding: onEnding ?? { channel.pipeline.fireUserInboundEventTriggered($0) })
+      // The other node ends the connection with this one's certificate, so both must prepare for that.
+      watch.add(connection, until: isOfNodes ? min(validity.end, contexts.material.end) : validity.end)
+    }
+    try pipeline.addHandler(watcher, position: .after(admission))
     return { [weak admission] in admission?.identity }
   }
 }

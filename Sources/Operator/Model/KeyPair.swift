@@ -67,13 +67,6 @@ struct KeyPair: Sendable {
   }
 }
 
-extension Certificate {
-  /// By the signature: names can be alike.
-  func hasSigned(_ other: Certificate) -> Bool {
-    subject == other.issuer && publicKey.isValidSignature(other.signature, for: other)
-  }
-}
-
 extension Date {
   init(seconds: Int64) { self.init(timeIntervalSince1970: TimeInterval(seconds)) }
 

@@ -66,7 +66,7 @@ extension HTTP1Channel.Configuration {
     Self(
       additionalChannelHandlers: [
         LeaseHandler(lease, activatesAtOnce: activatesAtOnce), ContinueHandler(), ClientPaceHandler(),
-        HeldBytesHandler(), DepartureHandler(),
+        HeldBytesHandler(), DepartureHandler(), LastResponseHandler(),
       ], idleTimeout: idleTimeout)
   }
 }

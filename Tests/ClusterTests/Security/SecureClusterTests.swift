@@ -81,7 +81,7 @@ struct SecureClusterTests {
   }
 
   @Test(
-    "certificates are renewed, and the authority's key is changed, under load: no call fails, no client or lane is cut")
+    "certificates are renewed, and the authority's key is changed, under load: no call fails")
   func renewal() async throws {
     let security = try await ClusterSecurity()
     let root = try await security.authority.issueClient("root")
@@ -93,7 +93,7 @@ struct SecureClusterTests {
       let before = try await connections(cluster)
       // Two lanes between any two nodes, each way, and the clients'.
       #expect(before.count > 12)
-      for stage in [["renew", "--force"], ["roll", "start"], ["roll", "switch"], ["renew"], ["roll", "finish"]] {
+      for stage in [["renew", "--force"], ["roll", "start"], ["roll", "switch"], ["renew"]] {
         try await renew(security, cluster, stage)
         try await traffic.load.acknowledges(more: Self.recordsOfPhase)
       }
@@ -101,6 +101,12 @@ struct SecureClusterTests {
       let ended = try await before.subtracting(connections(cluster))
       #expect(ended.filter { $0.node == nil } == [])
       #expect(Set(ended.map { [$0.node, $0.to] }).count == ended.count, "\(ended)")
+      // The lanes still have certificates of the old authority, and end with it.
+      try await renew(security, cluster, ["roll", "finish"])
+      try await eventually("all connections are replaced") {
+        try await before.isDisjoint(with: connections(cluster)) ? () : nil
+      }
+      try await traffic.load.acknowledges(more: Self.recordsOfPhase)
       for node in cluster.nodes { #expect(node.count("a member refused the handshake") == 0) }
       let last = try await tlsReport(of: cluster.nodes[0], to: admin)
       #expect(last.serverCertificate != first.serverCertificate && last.peerCertificate != first.peerCertificate)

@@ -30,6 +30,7 @@ struct PeerConnectionTests {
       messages.append(message)
       onMessage(connection)
     }
+    func expiring(_ connection: PeerConnection) { calls.append("expiring") }
     func failed(_ connection: PeerConnection, _ error: any Error) { calls.append("failed \(error)") }
     func ended(_ connection: PeerConnection) { calls.append("ended") }
   }

@@ -101,6 +101,12 @@ struct PeerLinkStateTests {
     Case(
       name: "stopped when ready", steps: ready + [step(.stop, .close, .lost), step(.failed(attempt: 1))],
       phase: .stopped),
+    Case(
+      name: "a connection whose certificate ends is replaced at once, and is not lost",
+      steps: ready + [
+        step(.expiring(attempt: 1), .close, .connect(attempt: 2)), step(.failed(attempt: 1)),
+        step(.connected(attempt: 2), .greet), step(.welcomed(attempt: 2), .use), step(.expiring(attempt: 1)),
+      ], phase: .ready),
     Case(name: "stopped before it began", steps: [step(.stop, .cancelRetry), step(.timerFired)], phase: .stopped),
   ]
 

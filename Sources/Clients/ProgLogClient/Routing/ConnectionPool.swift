@@ -92,8 +92,10 @@ final class ConnectionPool: Sendable {
       }
       let link = Link(maximumBytes: self.maximumMessageBytes + self.transport.http2.targetWindowSize)
       let isSecure = state.material != nil
-      config.channelDebuggingCallbacks.onCreateTCPConnection = { [closesWhenSilent] in
-        link.attach(to: $0, isSecure: isSecure, closesWhenSilent: closesWhenSilent)
+      config.channelDebuggingCallbacks.onCreateTCPConnection = { [weak self, closesWhenSilent] in
+        // gRPC connects again by itself when a server asks for that, as it does before a certificate ends.
+        if isSecure { self?.reloadMaterial() }
+        return link.attach(to: $0, isSecure: isSecure, closesWhenSilent: closesWhenSilent)
       }
       do throws(ProgLogError) {
         let transport = try self.security.transport(

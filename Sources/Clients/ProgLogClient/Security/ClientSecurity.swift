@@ -12,7 +12,7 @@ public enum ClientSecurity: Sendable, Hashable {
   case contents(TLSContents)
 }
 
-/// PEM files for TLS. They are read again when a connection fails and when the list of servers is refreshed. If they
+/// PEM files for TLS. They are read again for each connection and when the list of servers is refreshed. If they
 /// have changed, new connections use the new files, and existing ones stay open until their calls have ended.
 public struct TLSFiles: Sendable, Hashable {
   /// Certificates of the authorities that may sign the servers' certificates; `nil`: the system's.

@@ -14,6 +14,7 @@ final class LeaderLink {
   private let onDeclined: (OutgoingCall) -> Void
   private var calls: [UInt64: OutgoingCall] = [:]
   private var lastID: UInt64 = 0
+  /// Whether it takes new calls.
   private(set) var isOpen = true
 
   /// - Parameter onDeclined: gets a call back that the leader has not begun.
@@ -25,6 +26,7 @@ final class LeaderLink {
     connection.assembler.maximumFrameBytes = Self.maximumAnswerBytes
     connection.onFrame = { try self.receive($0) }
     connection.onClose = { _ in self.end() }
+    connection.onEnding = { connection.send(.drain(ForwardingFrame.linkID)) }
   }
 
   func send(_ call: OutgoingCall) {
@@ -40,9 +42,11 @@ final class LeaderLink {
     case .credit(let id, let bytes): try calls[id]?.credit(Int(bytes))
     case .answer(let id, let answer): calls.removeValue(forKey: id)?.end(.answered(answer, leader: leader))
     case .declined(let id): if let call = calls.removeValue(forKey: id) { onDeclined(call) }
+    case .drain(ForwardingFrame.linkID): isOpen = false
     case .greeting, .welcome, .open, .endOfRequest, .cancel, .drain, .login:
       throw .init("the leader has sent a frame out of turn")
     }
+    if !isOpen, calls.isEmpty { connection.close() }
   }
 
   private func end() {

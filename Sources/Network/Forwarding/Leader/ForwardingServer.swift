@@ -26,6 +26,8 @@ package final class ForwardingServer {
   private let broker: Broker
   private let logger: Logger
   private var links: [String: MemberLink] = [:]
+  /// A member's previous link, while that finishes its calls.
+  private var drainingLinks: [String: MemberLink] = [:]
   private var throttle = LogThrottle()
 
   package init(broker: Broker, logger: Logger) {
@@ -92,12 +94,16 @@ package final class ForwardingServer {
       serve(call)
       return true
     }
-    // A member that dials again has given up its earlier connection.
-    links[greeting.member]?.connection.close()
-    links[greeting.member] = link
+    // A member that dials again unasked has given up its earlier connection.
+    if let earlier = links.updateValue(link, forKey: greeting.member) {
+      let surplus = earlier.isDraining ? drainingLinks.updateValue(earlier, forKey: greeting.member) : earlier
+      surplus?.connection.close()
+    }
+    connection.onEnding = link.drain
     connection.onFrame = { try link.receive($0) }
     connection.onClose = { [self] error in
-      links[greeting.member] = nil
+      if links[greeting.member] === link { links[greeting.member] = nil }
+      if drainingLinks[greeting.member] === link { drainingLinks[greeting.member] = nil }
       link.cancelAll()
       report(error, of: connection.channel)
     }
@@ -115,5 +121,6 @@ package final class ForwardingServer {
   package func stop() {
     services = [:]
     for (_, link) in links.sorted(by: { $0.key < $1.key }) { link.connection.close() }
+    for link in drainingLinks.values { link.connection.close() }
   }
 }

@@ -37,6 +37,9 @@ enum ForwardingFrame {
   /// The caller has left. The leader still answers, so that the member knows when it holds nothing more of the call.
   case cancel(UInt64)
   /// The member is stopping, so a call that only waits is to be answered.
+  ///
+  /// With ``linkID``, a certificate of the connection is about to end. The leader says so, also in reply to the member. It then
+  /// declines new calls, and finishes the others while the member opens another connection.
   case drain(UInt64)
   /// The handler of a stream has taken so many bytes. The first credit says that it has begun.
   case credit(UInt64, bytes: UInt32)
@@ -45,6 +48,9 @@ enum ForwardingFrame {
   case answer(UInt64, ForwardedAnswer)
   /// This is the last frame of a tunnel. The user is nil in a cluster without logins.
   case login(user: String?)
+
+  /// No call has this number.
+  static let linkID: UInt64 = 0
 }
 
 /// The other side has broken the protocol.

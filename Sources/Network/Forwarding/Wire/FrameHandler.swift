@@ -19,6 +19,8 @@ final class FrameHandler: ChannelDuplexHandler, RemovableChannelHandler {
   var onFrame: ((ForwardingFrame) throws -> Void)?
   /// Runs once, with the error if there was one.
   var onClose: (((any Error)?) -> Void)?
+  /// Runs on a ``ConnectionEnding``.
+  var onEnding: (() -> Void)?
   var assembler = FrameAssembler(maximumFrameBytes: maximumGreetingBytes)
   /// Only one end may set this, or both could wait for the other.
   var readsOnlyWhileWritable = false
@@ -62,6 +64,7 @@ final class FrameHandler: ChannelDuplexHandler, RemovableChannelHandler {
   private func end(_ error: (any Error)?) {
     context = nil
     onFrame = nil
+    onEnding = nil
     onClose.take()?(error)
   }
 
@@ -75,6 +78,7 @@ final class FrameHandler: ChannelDuplexHandler, RemovableChannelHandler {
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if case ChannelEvent.inputClosed = event { close() }
+    if event is ConnectionEnding { onEnding?() }
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {

@@ -215,6 +215,12 @@ final class RPCConnectionHandler: ChannelInboundHandler {
     for call in calls.values { call.connectionIsDraining() }
   }
 
+  /// Calls have half of the time to end by themselves, because draining fails those that wait for a leader.
+  func retire(within time: TimeAmount) {
+    if hasReceivedSettings { retire() }
+    after(.nanoseconds(time.nanoseconds / 2)) { $0.beginDraining() }
+  }
+
   func unsettle() {
     guard isSettled else { return }
     isSettled = false

@@ -135,6 +135,12 @@ package final class RPCServer: Sendable {
     if isLast { drained.succeed() }
   }
 
+  /// Has the client replace a connection that will be closed after `time`. From any thread.
+  package func retire(_ channel: any Channel, within time: TimeAmount) {
+    guard let connection = state.withLock({ $0.connections[ObjectIdentifier(channel)] }) else { return }
+    channel.eventLoop.execute { connection.handler.value.retire(within: time) }
+  }
+
   /// Stops listening and taking calls. Calls in flight go on; each connection closes when its last call has ended.
   package func beginGracefulShutdown() {
     let (listeners, connections, waiting, isDrained) = state.withLock { state in

@@ -75,7 +75,7 @@ final class ConsumeCall<Buffer: ConsumeBufferProtocol> {
       }
       call.onDrain = {
         self.session.close()
-        self.call.finish(RPCStatus(.unavailable, "the server is shutting down; continue at another one"))
+        self.call.finish(RPCStatus(.unavailable, "the server is shutting down or replacing a connection; call again"))
       }
     } else if mayWait {
       call.onDrain = { if self.session.stopWaiting() { self.answerEmpty() } }

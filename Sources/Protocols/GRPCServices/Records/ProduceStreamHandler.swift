@@ -97,7 +97,7 @@ final class ProduceStreamHandler<Methods: ProduceMethods>: RPCCallHandler {
   func writabilityChanged() { pauseOrResume() }
 
   func serverIsDraining() {
-    fail(at: requests, RPCStatus(.unavailable, "the server is shutting down; continue at another one"))
+    fail(at: requests, RPCStatus(.unavailable, "the server is shutting down or replacing a connection; call again"))
     finishIfDone()
   }
 

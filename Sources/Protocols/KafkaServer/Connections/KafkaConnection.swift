@@ -200,6 +200,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if event is ConnectionEnding { return drain() }
     guard case ChannelEvent.inputClosed = event else { return context.fireUserInboundEventTriggered(event) }
     isInputClosed = true
     for call in openCalls { call.drain() }

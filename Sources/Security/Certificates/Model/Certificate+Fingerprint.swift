@@ -8,6 +8,11 @@ extension Certificate {
     // A certificate that was parsed can always be serialized.
     (try? derBytes).map { Hexadecimal.text(SHA256.hash(data: $0)) } ?? ""
   }
+
+  /// By the signature: names can be alike.
+  package func hasSigned(_ other: Certificate) -> Bool {
+    subject == other.issuer && publicKey.isValidSignature(other.signature, for: other)
+  }
 }
 
 extension Certificate {

@@ -33,7 +33,8 @@ package final class PeerAdmissionHandler: ChannelInboundHandler, RemovableChanne
   private var state = State.handshaking
   private var timer: Scheduled<Void>?
   /// Who the peer is, once the handshake is completed.
-  package private(set) var identity: CertificateIdentity?
+  package var identity: CertificateIdentity? { peer?.identity }
+  package private(set) var peer: (identity: CertificateIdentity, validity: ChainValidity)?
 
   init(_ verification: PeerVerification, timeout: TimeAmount, admitsGuests: Bool = false) {
     self.admitsGuests = admitsGuests
@@ -59,7 +60,7 @@ package final class PeerAdmissionHandler: ChannelInboundHandler, RemovableChanne
   package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if case TLSUserEvent.handshakeCompleted = event, case .handshaking = state {
       do {
-        identity = try peer(context)
+        peer = try admit(context)
         state = .admitted
         timer?.cancel()
       } catch {
@@ -97,12 +98,13 @@ package final class PeerAdmissionHandler: ChannelInboundHandler, RemovableChanne
   }
 
   /// The certificate of a completed handshake, which was verified in it unless the session was resumed.
-  private func peer(_ context: ChannelHandlerContext) throws(HandshakeFailure) -> CertificateIdentity? {
+  private func admit(_ context: ChannelHandlerContext) throws(HandshakeFailure) -> (CertificateIdentity, ChainValidity)?
+  {
     guard let certificate = (try? context.pipeline.syncOperations.nioSSL_peerCertificate()) ?? nil else {
       if admitsGuests { return nil }
       throw .noCertificate
     }
-    do { return try verification.identity(of: certificate) } catch { throw .refused(error) }
+    do { return try verification.peer(with: certificate) } catch { throw .refused(error) }
   }
 
   private func refuse(_ failure: HandshakeFailure, _ context: ChannelHandlerContext) {

@@ -11,10 +11,18 @@ import X509
 final class PeerVerification: Sendable {
   private let verifier: CertificateVerifier
   private let requirement: PeerRequirement
+  private let issuers: KnownIssuers
   private let clock: WallClock
+  private let revocation: @Sendable (CertificateIdentity) -> String?
+  private let verified = Mutex<[Certificate]?>(nil)
   private let failure = Mutex<VerificationError?>(nil)
 
-  init(_ verifier: CertificateVerifier, _ requirement: PeerRequirement, clock: WallClock) {
+  init(
+    _ verifier: CertificateVerifier, _ requirement: PeerRequirement, issuers: KnownIssuers, clock: WallClock,
+    revocation: @escaping @Sendable (CertificateIdentity) -> String?
+  ) {
+    self.issuers = issuers
+    self.revocation = revocation
     self.verifier = verifier
     self.requirement = requirement
     self.clock = clock
@@ -33,6 +41,8 @@ final class PeerVerification: Sendable {
   private func verify(_ shown: [NIOSSLCertificate]) async -> NIOSSLVerificationResultWithMetadata {
     do {
       let chain = try await verifier.verify(Self.parse(shown), for: requirement, now: clock.now())
+      issuers.note(chain.certificates)
+      verified.withLock { $0 = chain.certificates }
       return .certificateVerified(VerificationMetadata(try Self.validated(chain.certificates)))
     } catch {
       failure.withLock { $0 = error }
@@ -55,10 +65,14 @@ final class PeerVerification: Sendable {
   ///
   /// A resumed session has no handshake in which certificates are verified. It was made under this very context, whose key
   /// alone opens its ticket, so the authorities are the same; what has changed since is the time.
-  func identity(of leaf: NIOSSLCertificate) throws(VerificationError) -> CertificateIdentity {
+  func peer(with leaf: NIOSSLCertificate) throws(VerificationError) -> (CertificateIdentity, ChainValidity) {
     let certificate = try Self.parse([leaf])[0]
     let identity = try CertificateVerifier.identity(of: certificate, for: requirement)
-    try CertificateVerifier.check(datesOf: certificate, now: clock.now())
-    return identity
+    guard let path = verified.withLock({ $0.take() }) ?? issuers.path(from: certificate) else {
+      throw .invalid("its session was resumed, but its issuer is unknown")
+    }
+    for link in path { try CertificateVerifier.check(datesOf: link, now: clock.now()) }
+    if let reason = revocation(identity) { throw .revoked(reason) }
+    return (identity, ChainValidity(path))
   }
 }

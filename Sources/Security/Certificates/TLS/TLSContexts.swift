@@ -36,6 +36,7 @@ package struct TLSContexts: Sendable {
   /// How many sets there were before it.
   package let generation: Int
   private let verifier: CertificateVerifier
+  private let issuers = KnownIssuers()
   private let clock: WallClock
   // One for each kind of caller: a context makes the keys of its session tickets, so that a session that was begun as a
   // client's cannot be resumed as a node's.
@@ -76,10 +77,12 @@ extension TLSContexts {
   /// TLS for a connection that somebody else has opened: NIOSSL's handler, and ``PeerAdmissionHandler`` behind it.
   package func addServerHandlers(
     to pipeline: ChannelPipeline.SynchronousOperations, for caller: Caller,
-    timeout: TimeAmount = PeerAdmissionHandler.defaultTimeout
+    timeout: TimeAmount = PeerAdmissionHandler.defaultTimeout,
+    revocation: @escaping @Sendable (CertificateIdentity) -> String? = { _ in nil }
   ) throws {
     guard let context = servers[caller] else { preconditionFailure("there is a context for each caller") }
-    let verification = PeerVerification(verifier, PeerRequirement(caller.profile), clock: clock)
+    let verification = PeerVerification(
+      verifier, PeerRequirement(caller.profile), issuers: issuers, clock: clock, revocation: revocation)
     let tls = NIOSSLServerHandler(
       context: context, customVerificationCallbackWithMetadata: verification.callback)
     try pipeline.addHandlers(
@@ -93,10 +96,12 @@ extension TLSContexts {
   ///   - profile: `.node`, or `.server` for whatever serves.
   package func addClientHandlers(
     to pipeline: ChannelPipeline.SynchronousOperations, serverName: String, requiring profile: CertificateProfile,
-    timeout: TimeAmount = PeerAdmissionHandler.defaultTimeout
+    timeout: TimeAmount = PeerAdmissionHandler.defaultTimeout,
+    revocation: @escaping @Sendable (CertificateIdentity) -> String? = { _ in nil }
   ) throws {
     let name = ServerName(serverName)
-    let verification = PeerVerification(verifier, PeerRequirement(profile, serverName: name), clock: clock)
+    let verification = PeerVerification(
+      verifier, PeerRequirement(profile, serverName: name), issuers: issuers, clock: clock, revocation: revocation)
     // An address is not sent: RFC 6066 §3 has host names only.
     let indication: String? = if case .host(let host) = name { host } else { nil }
     let tls = try NIOSSLClientHandler(

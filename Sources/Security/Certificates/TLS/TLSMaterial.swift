@@ -16,6 +16,8 @@ package struct TLSMaterial: Sendable {
   package let trust: TrustBundle
   /// Who this end is.
   package let identity: CertificateIdentity
+  /// The earliest end among the certificates that lead from the leaf to its authority.
+  package let end: Date
   /// The fingerprints of the leaf, and of the authorities in order. They are computed once, because they are read
   /// often.
   package let fingerprint: String
@@ -47,7 +49,9 @@ package struct TLSMaterial: Sendable {
       throw TLSMaterialError(source: sources.key, problem: .keyMismatch(certificate: sources.certificate))
     }
     do {
-      identity = try await Self.check(chain, self.trust, profile, now)
+      let verified = try await Self.check(chain, self.trust, profile, now)
+      identity = verified.identity
+      end = ChainValidity(verified.certificates).end
     } catch { throw TLSMaterialError(source: sources.certificate, problem: .leaf(error)) }
   }
 
@@ -56,14 +60,14 @@ package struct TLSMaterial: Sendable {
   /// its certificate from elsewhere: its clients trust a public authority then, and it trusts ours.
   private static func check(
     _ chain: [Certificate], _ trust: TrustBundle, _ profile: CertificateProfile, _ now: Date
-  ) async throws(VerificationError) -> CertificateIdentity {
+  ) async throws(VerificationError) -> VerifiedChain {
     let requirement = PeerRequirement(profile)
     do {
-      return try await CertificateVerifier(trust: trust).verify(chain, for: requirement, now: now).identity
+      return try await CertificateVerifier(trust: trust).verify(chain, for: requirement, now: now)
     } catch .unknownIssuer where profile == .server {
       let identity = try CertificateVerifier.identity(of: chain[0], for: requirement)
       try CertificateVerifier.check(datesOf: chain[0], now: now)
-      return identity
+      return VerifiedChain(certificates: chain, identity: identity)
     }
   }
 }

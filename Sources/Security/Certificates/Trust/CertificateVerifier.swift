@@ -85,6 +85,8 @@ package enum VerificationError: Error, Hashable {
   case nameMismatch(expected: String, names: [String])
   /// Somebody else has its key.
   case keyMismatch(subject: String)
+  /// The server's administrator has revoked it, with this explanation.
+  case revoked(String)
   /// It breaks another rule of RFC 5280.
   case invalid(String)
 }
@@ -102,6 +104,7 @@ extension VerificationError {
     case .wrongProfile: "wrong_profile"
     case .nameMismatch: "name_mismatch"
     case .keyMismatch: "key_mismatch"
+    case .revoked: "revoked"
     case .invalid: "invalid"
     }
   }
@@ -127,6 +130,7 @@ extension VerificationError: CustomStringConvertible {
     case .nameMismatch(let expected, let names):
       "it is not for '\(expected)', but for \(names.isEmpty ? "no host" : names.joined(separator: ", "))"
     case .keyMismatch(let subject): "the key does not belong to the certificate of \(subject)"
+    case .revoked(let reason): reason
     case .invalid(let reason): "it is invalid: \(reason)"
     }
   }
