@@ -108,7 +108,8 @@ import Tracing
     #expect(planner.status(assessment, steps: steps, now: "2024-01-02T00:00:00Z").json == first)
     let failed = planner.status(assessment, steps: [refused], now: "2024-01-03T00:00:00Z").json
     let times = failed["conditions"]?.array?.map { $0["lastTransitionTime"]?.string }
-    #expect(times == Array(repeating: "2024-01-03T00:00:00Z", count: 3))
+    // The last one is Open, which has not turned.
+    #expect(times == Array(repeating: "2024-01-03T00:00:00Z", count: 3) + ["2024-01-01T00:00:00Z"])
   }
 
   @Test("what the API server refuses is in the status, in its words")

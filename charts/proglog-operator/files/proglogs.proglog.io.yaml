@@ -74,8 +74,8 @@ spec:
                 o.pod.startsWith(self.metadata.name) && o.pod.size() == self.metadata.name.size() + 2)
               message: >-
                 spec.access.overrides names a pod of another log; this log's pods are its name followed by -0 to -8
-            # This rule refuses a new ProgLog, and its twin under spec refuses an edit. One that an earlier release accepted must
-            # pass, or older versions of Kubernetes would refuse the status that tells its owner what to do.
+            # Only a new ProgLog has no status; the operator refuses the others. One that an earlier release accepted must pass,
+            # or older versions of Kubernetes would refuse the status that tells its owner what to do.
             - rule: >-
                 has(self.status) ||
                 !(has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode == 'Disabled' && has(self.spec.kafka) &&
@@ -115,16 +115,6 @@ spec:
                     self.acl.rules.size() == 0))))
                   message: >-
                     users and acl need certificates, but tls.mode is Disabled: remove them, or use Managed or Secrets
-                - rule: >-
-                    !(has(self.tls) && has(self.tls.mode) && self.tls.mode == 'Disabled' && has(self.kafka) &&
-                    (has(self.kafka.usersSecret) || has(self.kafka.listeners) &&
-                    self.kafka.listeners.exists(l, has(l.authentication)))) ||
-                    has(oldSelf.tls) && has(oldSelf.tls.mode) && oldSelf.tls.mode == 'Disabled' && has(oldSelf.kafka) &&
-                    (has(oldSelf.kafka.usersSecret) || has(oldSelf.kafka.listeners) &&
-                    oldSelf.kafka.listeners.exists(l, has(l.authentication)))
-                  message: >-
-                    kafka.usersSecret and a listener's authentication need certificates, but tls.mode is Disabled: remove
-                    them, or use Managed or Secrets
               properties:
                 replicas:
                   description: >-
