@@ -169,6 +169,7 @@ struct EditedReports: MemberClient {
     (spec(["brokerHost": "{nodeId}.example.com"]), "brokerHost must be an IP address, or a host name"),
     (spec(["brokerHost": "0.0.0.0"]), "brokerHost must be"), (spec(["bootstrapHost": "::"]), "bootstrapHost must be"),
     (spec([:], ["access": ["overrides": [["pod": "log-0", "advertisedHost": "0::0"]]]]), "advertisedHost must be"),
+    (spec(["brokerHost": "{ordinal}"]), "brokerHost must be"),
     (spec(["brokerPort": 1, "firstBrokerPort": 2]), "cannot be combined with brokerPort"),
     (spec(["bootstrapPort": 1]), "bootstrapHost is missing"),
     (spec(gateway.merging(ingress)), "cannot be combined with gateway"),

@@ -1,3 +1,4 @@
+import Basics
 import Certificates
 import ConfigFiles
 
@@ -45,10 +46,9 @@ enum Syntax {
   /// A host that a certificate may be for, the first label of which may be `*`.
   static func isHostPattern(_ text: String) -> Bool { (try? AlternativeName(dns: text)) != nil }
 
-  /// Whether clients can be told to connect to this name or IP address. logd refuses any other, such as `0.0.0.0`.
+  /// Whether logd tells clients of this name or IP address, and a certificate can hold it.
   static func isAdvertisable(_ host: String) -> Bool {
-    if case .ip(let bytes) = try? AlternativeName(ip: host) { return bytes.contains { $0 != 0 } }
-    return !host.hasPrefix("*") && isHostPattern(host)
+    HostPort.fault(inAdvertised: host) == nil && (isHostPattern(host) || isIPAddress(host))
   }
 
   /// An address and how many of its first bits count, such as `203.0.113.0/24`.
