@@ -455,8 +455,8 @@ let protocolsLayer = layer(
     dependencies: [
       "RegistryCore",
       "Authorization", "Basics", "BearerTokens", "Broker", "Certificates", "CommitLog", "Compression", "Forwarding",
-      "GroupProtocols", "LogFormat", "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport", nioCore,
-      logging, tracing, serviceLifecycle, hummingbird,
+      "GroupProtocols", "HTTPServing", "LogFormat", "ReplicaInterface", "ReplicatedState", "Telemetry", "Transport",
+      nioCore, logging, tracing, serviceLifecycle, hummingbird,
     ], resources: [.embedInCode("openapi.yaml")]))
 
 /// The three programs, as libraries that tests can import.

@@ -152,7 +152,7 @@ struct Logd: AsyncParsableCommand {
     }
   }
 
-  private static func hostName() -> String {
+  static func hostName() -> String {
     // HOST_NAME_MAX is 64 on Linux.
     var name = [CChar](repeating: 0, count: 65)
     guard gethostname(&name, name.count - 1) == 0 else { return "logd" }

@@ -130,6 +130,23 @@ extension ObjectBuilderTests {
           """)
     }
 
+    @Test("servers without TLS are told every outside name, because they refuse others", arguments: [true, false])
+    func otherNames(isOpen: Bool) throws {
+      let builder = ObjectBuilderTests.builder(
+        { $0.tls.extraNames = ["log.example.com", "192.0.2.1"] },
+        inputs: {
+          $0.tlsMode = isOpen ? .disabled : .managed
+          $0.addresses = ["log-0": ClientAddress(host: "a.example.com", rpcPort: 8400, httpPort: 8080)]
+          $0.podServiceHosts = ["log-0": ["a.example.com", "b.example.com"]]
+          $0.serviceHosts = ["front.example.com"]
+        })
+      var expected = ["log-0": "a.example.com:8400"]
+      for (number, host) in ["b", "front", "log"].enumerated() where isOpen {
+        expected["other.\(number)"] = "\(host).example.com:8400"
+      }
+      #expect(try file(builder)["members"] as? [String: String] == expected)
+    }
+
     @Test("every pod that is there has its address where one is known, IPv6 in brackets")
     func members() throws {
       let builder = ObjectBuilderTests.builder(inputs: { $0.addresses = Self.known })

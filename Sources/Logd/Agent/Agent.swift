@@ -72,14 +72,17 @@ struct Agent {
     let router = Router()
     let usage = UsageScrapes()
     OpsAPI(health: health, metrics: metrics, usage: usage).addRoutes(to: router)
+    let hosts = OwnHosts(configuration, logger: logger)
+    // A node with certificates serves no records without TLS, and cannot know the names by which it is monitored.
     let ops = HTTPListener(
-      responder: router.buildResponder(), keeper: keeper, port: .ops,
+      responder: router.buildResponder(), hosts: hosts, checksOnlyBrowsers: configuration.serverTLS != nil,
+      forbidden: { OpsAPI.text(.forbidden, $0) }, keeper: keeper, port: .ops,
       address: HostPort(host: configuration.bindAddress.host, port: configuration.opsPort),
       what: "ops endpoints", setting: .opsPort, shutdownTimeout: .seconds(1), logger: logger
     ) { board.post(.ops, $0) }
     let node = NodeService(
       configuration: configuration, memory: MemoryLimit.share(logger: logger), health: health, board: board,
-      reloads: reloads, usage: usage,
+      reloads: reloads, usage: usage, hosts: hosts,
       keeper: keeper, watchdog: watchdog, tracer: traces?.tracer, logger: logger)
     var group = ServiceGroupConfiguration(
       // Services stop in reverse order: spans of the others are exported last.

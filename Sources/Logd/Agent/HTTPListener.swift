@@ -14,6 +14,11 @@ struct HTTPListener<Context: RequestContext>: Service where Context.Source == Ap
   let responder: RouterResponder<Context>
   /// nil: plaintext.
   var tls: NodeTLS?
+  let hosts: OwnHosts
+  /// Whether programs other than browsers may use any host name without TLS.
+  var checksOnlyBrowsers = false
+  /// Puts the refusal of a host into this port's format for errors.
+  let forbidden: @Sendable (String) -> Response
   var takesPasswords = false
   /// Whether the node goes on without it if its port is taken.
   var isOptional = false
@@ -29,8 +34,11 @@ struct HTTPListener<Context: RequestContext>: Service where Context.Source == Ap
   let onListening: @Sendable (HostPort) -> Void
 
   func run() async throws {
+    let checked = HostCheck(responder, onlyBrowsers: checksOnlyBrowsers) { host in
+      tls == nil ? hosts.refusal(of: host, on: what).map(forbidden) : nil
+    }
     let application = Application(
-      responder: responder, server: server,
+      responder: checked, server: server,
       configuration: ApplicationConfiguration(
         address: .hostname(address.host, port: address.port), serverName: "logd", backlog: backlog),
       onServerRunning: { channel in

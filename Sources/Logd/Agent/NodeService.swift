@@ -35,6 +35,7 @@ struct NodeService: Service {
   let board: ListenerBoard
   let reloads: ReloadRequests
   let usage: UsageScrapes
+  let hosts: OwnHosts
   let keeper: ConnectionKeeper
   let watchdog: StopWatchdog
   let tracer: SpanTracer?
@@ -92,6 +93,7 @@ struct NodeService: Service {
     let kafka = try await makeKafkaPorts(broker, security, forwarding, addresses: kafkaAddresses, on: threads)
     let files = reloaders(addresses, limiter, kafka.handlers, racks, readers: readers)
     for file in files { await file.reloadIfChanged(.poll) }
+    hosts.follow([addresses.file] + kafka.handlers.listeners.compactMap(\.addressBook))
     let mounted = try await readers.runIfActive {
       MountedFiles(configuration, security, addresses, limiter, kafka.handlers, racks: racks)
     }
@@ -283,7 +285,7 @@ struct NodeService: Service {
     let forwarded = ForwardedRequestService(responder: responder, eventLoop: loop, logger: logger.quietened())
     try await loop.submit { forwarding.server.value.services[.http] = forwarded.serve }.get()
     return HTTPListener(
-      responder: responder, tls: security?.tls, keeper: keeper, port: .http,
+      responder: responder, tls: security?.tls, hosts: hosts, forbidden: answers.forbidden, keeper: keeper, port: .http,
       address: HostPort(host: configuration.bindAddress.host, port: configuration.httpPort),
       what: "HTTP API", setting: .httpPort, shutdownTimeout: configuration.shutdownTimeout, logger: logger
     ) { [board] in board.post(.http, $0) }

@@ -23,7 +23,8 @@ extension SettingKey {
     case .httpAllowedOrigins:
       Setting(
         .origins, \.httpAllowedOrigins,
-        "Web pages that may use the HTTP API, such as https://app.example.com; * lets all write, but not read.")
+        "Web pages that may use the HTTP API, such as https://app.example.com; * lets all write, but not read. "
+          + "Ports without TLS also answer to their host names.")
     case .proxyProtocolFrom:
       Setting(
         .networks, \.balancers,

@@ -25,19 +25,19 @@ struct OpsAPI {
   private func get(
     _ path: RouterPath, _ router: Router<BasicRequestContext>, _ answer: @escaping @Sendable (Request) async -> Response
   ) {
-    router.serve(path, [.get: { request, _ in await answer(request) }]) { text($0, "\($1)\n") }
+    router.serve(path, [.get: { request, _ in await answer(request) }]) { Self.text($0, $1) }
   }
 
   private func response(_ answer: ProbeAnswer) -> Response {
     switch answer {
-    case .passing: text(.ok, "ok\n")
-    case .failing(let why): text(.serviceUnavailable, "\(why)\n")
+    case .passing: Self.text(.ok, "ok")
+    case .failing(let why): Self.text(.serviceUnavailable, why)
     }
   }
 
-  private func text(_ status: HTTPResponse.Status, _ text: String) -> Response {
+  static func text(_ status: HTTPResponse.Status, _ line: String) -> Response {
     Response(
       status: status, headers: [.contentType: "text/plain; charset=utf-8"],
-      body: ResponseBody(byteBuffer: ByteBuffer(string: text)))
+      body: ResponseBody(byteBuffer: ByteBuffer(string: "\(line)\n")))
   }
 }

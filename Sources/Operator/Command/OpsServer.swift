@@ -25,8 +25,11 @@ enum OpsServer {
       return text(registry.expose(as: format), type: format.contentType)
     }
     let address = address.bindable(hasIPv6: hasIPv6)
+    let responder = HostCheck(router.buildResponder(), onlyBrowsers: true) { _ in
+      text("open this page at an IP address or localhost\n", status: .forbidden)
+    }
     return Application(
-      router: router, server: .stoppableHTTP1,
+      responder: responder, server: .stoppableHTTP1,
       configuration: .init(address: .hostname(address.host, port: address.port), serverName: nil), logger: logger)
   }
 

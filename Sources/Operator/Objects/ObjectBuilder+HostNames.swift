@@ -14,12 +14,25 @@ extension ObjectBuilder {
     let pod = Names.pod(name, ordinal)
     let ownHosts =
       Self.forms(Names.podService(name, ordinal), identity.namespace) + headlessHosts.map { "\(pod).\($0)" }
+    return Self.sorted(sharedHosts + ownHosts + Self.loopback + outsideNames(ordinal) + listenerHosts)
+  }
+
+  /// Outside names that are no pod's advertised address. A server without TLS refuses the names that it is not told.
+  var otherPlaintextNames: [String] {
+    guard inputs.tlsMode == .disabled else { return [] }
+    let advertised = Self.sorted(outsideAddresses.map(\.address.host))
+    return Self.sorted(inputs.ordinals.flatMap(outsideNames)).filter {
+      Self.canonical($0) != nil && !Syntax.isIPAddress($0) && !advertised.contains($0)
+    }
+  }
+
+  private func outsideNames(_ ordinal: Int) -> [String] {
+    let pod = Names.pod(name, ordinal)
     // Whoever knows a load balancer's own address goes on being served when another is advertised.
     let outside =
       [inputs.addresses[pod]?.host].compactMap { $0 } + (inputs.podServiceHosts[pod] ?? []) + inputs.serviceHosts
-    let kafka =
-      [spec.kafkaHost(ordinal, log: name), spec.externalKafka.bootstrapHost].compactMap(\.self) + listenerHosts
-    return Self.sorted(sharedHosts + ownHosts + Self.loopback + outside + kafka + spec.tls.extraNames)
+    let kafka = [spec.kafkaHost(ordinal, log: name), spec.externalKafka.bootstrapHost].compactMap(\.self)
+    return outside + kafka + spec.tls.extraNames
   }
 
   /// Those of the certificate that a pod shows to other nodes, which know it by one name only.

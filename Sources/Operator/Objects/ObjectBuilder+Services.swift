@@ -128,7 +128,9 @@ extension ObjectBuilder {
   /// are told names inside, all others the addresses outside, where there are any.
   func addressesText() -> String {
     let hosts = internalNames.map { "  - \($0.quotedForYAML)\n" }.joined()
-    return header + "internal:\n\(hosts)" + Self.membersText(outsideAddresses.map { ($0.pod, $0.address.rpc) })
+    // No pod has a dot in its name, so no client is told these. A key of their own would make 0.6.0 refuse the file.
+    let others = otherPlaintextNames.enumerated().map { ("other.\($0)", "\($1):\(Port.rpc.number)") }
+    return header + "internal:\n\(hosts)" + Self.membersText(outsideAddresses.map { ($0.pod, $0.address.rpc) } + others)
   }
 
   static func membersText(_ addresses: [(pod: String, address: String)]) -> String {

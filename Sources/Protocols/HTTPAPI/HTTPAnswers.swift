@@ -4,7 +4,7 @@ import CommitLog
 import Compression
 import FoundationEssentials
 import HTTPTypes
-import Hummingbird
+package import Hummingbird
 import LogFormat
 import NIOCore
 import ReplicaInterface
@@ -254,6 +254,8 @@ package struct HTTPAnswers: Sendable {
     let leader = leader.map { RecordMessages.ErrorResponse.Leader(id: $0.id, rpcAddress: $0.address) }
     return response(status, RecordMessages.ErrorResponse(error: text, leader: leader))
   }
+
+  package func forbidden(_ text: String) -> Response { failure(.forbidden, text) }
 
   func response(_ status: HTTPResponse.Status, _ body: any Encodable) -> Response {
     let encoder = JSONEncoder()

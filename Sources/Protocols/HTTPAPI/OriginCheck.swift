@@ -1,6 +1,6 @@
+import HTTPServing
 import HTTPTypes
 package import Hummingbird
-import NIOCore
 
 /// Decides whether a web page may change something. It is a value.
 ///
@@ -29,13 +29,9 @@ package struct OriginPolicy: Sendable {
     // This survives a proxy that changes the host. Browsers send it only over TLS and to localhost.
     if let site = request.headerFields[.fetchSite] { return site == "same-origin" }
     guard let authority = request.authority?.lowercased() else { return false }
-    return origin == "https://\(authority)" && hasTLS || origin == "http://\(authority)" && Self.isLiteral(authority)
-  }
-
-  /// Without TLS a name proves nothing, because its owner can make it resolve to this node.
-  private static func isLiteral(_ authority: String) -> Bool {
-    let host = authority.hasPrefix("[") ? authority.dropFirst().prefix { $0 != "]" } : authority.prefix { $0 != ":" }
-    return host == "localhost" || (try? SocketAddress(ipAddress: String(host), port: 0)) != nil
+    // Without TLS a name proves nothing, because whoever answers for it can make it resolve to this node.
+    return origin == "https://\(authority)" && hasTLS
+      || origin == "http://\(authority)" && RequestHost(authority).isLiteral
   }
 }
 

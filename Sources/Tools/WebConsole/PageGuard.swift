@@ -1,3 +1,4 @@
+import HTTPServing
 import HTTPTypes
 
 /// Keeps the pages of other origins out, even if they know the secret in the address.
@@ -21,8 +22,7 @@ struct PageGuard {
       throw PageError(.forbidden, "this console is read-only: start it with 'logctl console --allow-changes'")
     }
     // Any port, because a tunnel may change it. No other name, because its owner can make it resolve to this machine.
-    guard let host = request.authority, host.wholeMatch(of: /(127\.0\.0\.1|localhost|\[::1\])(:[0-9]+)?/) != nil,
-      request.headerFields[.origin] == "http://\(host)"
+    guard let host = request.authority, RequestHost(host).isLiteral, request.headerFields[.origin] == "http://\(host)"
     else {
       throw PageError(.forbidden, "only the console's own page, opened at 127.0.0.1 or localhost, may make changes")
     }

@@ -35,8 +35,11 @@ struct PageServer {
   ///
   /// - Parameter onListening: told the page's address.
   func run(onListening: @escaping @Sendable (String) -> Void) async throws {
+    let responder = HostCheck(self.router.buildResponder()) { _ in
+      Self.answer("text/plain", Array("open the console at 127.0.0.1 or localhost\n".utf8), status: .forbidden)
+    }
     let application = Application(
-      router: self.router, server: .stoppableHTTP1,
+      responder: responder, server: .stoppableHTTP1,
       configuration: ApplicationConfiguration(address: .hostname("127.0.0.1", port: self.port), serverName: nil),
       onServerRunning: { [secret] channel in
         onListening("http://127.0.0.1:\(channel.localAddress?.port ?? 0)/\(secret)/")

@@ -47,7 +47,16 @@ package struct ClientAddressBook: Sendable, Hashable {
   private func isInternal(_ authority: String, ownHost: String) -> Bool {
     guard let host = Authority.host(of: authority) else { return true }
     return host == Authority.canonical(ownHost) || HostPort(host: host, port: 0).isLoopback
-      || internalHosts.contains(host) || internalSuffixes.contains { host.count > $0.count && host.hasSuffix($0) }
+      || isListedAsInternal(host)
+  }
+
+  private func isListedAsInternal(_ host: String) -> Bool {
+    internalHosts.contains(host) || internalSuffixes.contains { host.count > $0.count && host.hasSuffix($0) }
+  }
+
+  /// - Parameter host: in lower case, without a final dot.
+  package func lists(_ host: String) -> Bool {
+    isListedAsInternal(host) || members.values.contains { Authority.host(of: $0) == host }
   }
 }
 
