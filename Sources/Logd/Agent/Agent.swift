@@ -37,6 +37,7 @@ struct Agent {
     var limits = PrometheusRegistry.Limits.defaults
     // grpc_server_handled_total has a series for each of some 65 methods and 17 status codes.
     limits.seriesPerFamily = 2_000
+    if configuration.maximumMetricSeries == 0 { limits.hiddenLabels = MetricDescriptions.labelsWithNames }
     let metrics = PrometheusRegistry(MetricDescriptions.all + SpanExport.descriptions, limits: limits)
     ProcessMetrics.register(with: metrics)
     MetricsSystem.bootstrap(metrics)

@@ -2,6 +2,9 @@ import Telemetry
 
 /// The help text that Prometheus shows for each of a node's metrics. docs/reference/metrics.md says how to act on them.
 enum MetricDescriptions {
+  /// The labels whose values clients choose. A team is named after a user or its topics.
+  static let labelsWithNames: Set = ["topic", "group", "queue", "subject", "mirror", "user", "team"]
+
   static let all: [PrometheusRegistry.Description] = [
     .init("proglog_log_appended_records_total", "Records that became durable on a quorum, counted by their leader."),
     .init("proglog_log_appended_batches_total", "Batches that became durable on this node's disk."),

@@ -124,7 +124,7 @@ package struct ScrapeSamples {
   /// Bounded as registered metrics are. The first kind of a name counts, the last value of a series.
   private mutating func add(_ name: String, _ dimensions: [(String, String)], _ value: Double, kind: MetricKind) {
     let name = MetricName.sanitized(name)
-    let labels = MetricLabels.rendered(dimensions, valueLimit: self.limits.labelValueBytes)
+    let labels = self.limits.labels(dimensions)
     guard self.admits(name, labels, kind: kind) else { return }
     // The family changes in place, because a copy of it would copy all of its samples.
     self.families[name, default: Family(kind: kind)].samples[labels] = value

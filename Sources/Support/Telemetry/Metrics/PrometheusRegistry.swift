@@ -15,8 +15,18 @@ package final class PrometheusRegistry: Sendable {
     package var seriesPerFamily = 500
     /// UTF-8 bytes of one label value; the rest is cut.
     package var labelValueBytes = 256
+    /// Labels whose values are replaced by a hash. Their series stay apart, so alerts on them still fire.
+    package var hiddenLabels: Set<String> = []
 
     package static let defaults = Limits()
+
+    func labels(_ dimensions: [(String, String)]) -> String {
+      // Swift keys its hashes at random for each process, so a reader cannot try names against them.
+      let shown = dimensions.map { name, value in
+        (name, self.hiddenLabels.contains(name) ? "hidden-\(String(value.hashValue.magnitude, radix: 36))" : value)
+      }
+      return MetricLabels.rendered(shown, valueLimit: self.labelValueBytes)
+    }
   }
 
   /// A metric's help text, and the buckets of its histogram.
@@ -94,7 +104,7 @@ package final class PrometheusRegistry: Sendable {
     make: (MetricIdentity, [Double]) -> Metric
   ) -> Metric {
     let name = MetricName.sanitized(name)
-    let labels = MetricLabels.rendered(dimensions, valueLimit: self.limits.labelValueBytes)
+    let labels = self.limits.labels(dimensions)
     let identity = MetricIdentity(name: name, labels: labels)
     return self.state.withLock { state in
       if let metric = state.families[name]?.series[labels] as? Metric { return metric }
