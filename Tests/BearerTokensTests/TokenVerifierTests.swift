@@ -101,7 +101,9 @@ import Testing
       let loop = MultiThreadedEventLoopGroup.singleton.any()
       @Sendable func isAnsweredAtOnce() -> Bool {
         var isAnswered = false
-        verifier.verify(token, from: nil, on: loop).assumeIsolated().whenComplete { _ in isAnswered = true }
+        verifier.verify(token, from: nil, for: LoginAttempt(.rpc), on: loop).assumeIsolated().whenComplete { _ in
+          isAnswered = true
+        }
         return isAnswered
       }
       #expect(try await !loop.submit(isAnsweredAtOnce).get())
@@ -154,8 +156,10 @@ import Testing
     try await world.run(pause: .seconds(3600)) { verifier async throws in
       #expect(try await verifier.refusal(issuer.token()) == nil)
       for number in 0...IssuerKeys.maximumWaiting {
-        verifier.verify(try issuer.token(header: ["kid": "\"\(number)\""]), from: nil, on: loop)
-          .whenSuccess { arrival.yield($0.refusal) }
+        verifier.verify(
+          try issuer.token(header: ["kid": "\"\(number)\""]), from: nil, for: LoginAttempt(.rpc), on: loop
+        )
+        .whenSuccess { arrival.yield($0.refusal) }
       }
       let first = await arrived.next(isolation: #isolation)
       #expect(first == .unavailable)
@@ -206,7 +210,7 @@ import Testing
 
 extension TokenVerifier {
   fileprivate func result(_ token: String) async throws -> Result<TokenLogin, TokenRefusal> {
-    try await verify(token, from: nil, on: MultiThreadedEventLoopGroup.singleton.any()).get()
+    try await verify(token, from: nil, for: LoginAttempt(.rpc), on: MultiThreadedEventLoopGroup.singleton.any()).get()
   }
 
   /// nil: it is accepted.

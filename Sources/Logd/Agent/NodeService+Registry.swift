@@ -1,5 +1,6 @@
 import Authorization
 import Basics
+import BearerTokens
 import Broker
 import Forwarding
 import HTTPAPI
@@ -21,7 +22,7 @@ extension NodeService {
       broker: broker, answers: answers,
       forwarding: !configuration.isForwardingOff
         ? RequestForwarding(forwarder: forwarding.forwarder, broker: broker, answers: answers) : nil,
-      tokens: security?.tokens.map { BearerAuthentication(tokens: $0, answers: answers) }
+      tokens: security?.tokens.map { BearerAuthentication(tokens: $0, answers: answers, port: .registry) }
     ) { user, password, address in
       let login = loop.makePromise(of: Identity?.self)
       loop.execute { kafka.logIn(user, password: password, from: address, completion: login.completeWith) }

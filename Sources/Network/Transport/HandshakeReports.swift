@@ -13,6 +13,8 @@ package final class HandshakeReports: Sendable {
     case rpc
     /// Clients of the HTTP API.
     case http
+    /// Clients of the schema registry.
+    case registry
     /// Clients of Kafka.
     case kafka
     /// Nodes that called this one.
@@ -27,12 +29,12 @@ package final class HandshakeReports: Sendable {
   }
 
   private struct State {
-    var throttles: [Port: LogThrottle] = [:]
+    var throttles: [[String?]: LogThrottle] = [:]
     /// Made when first needed: most of the reasons never come.
     var counters: [Key: Counter] = [:]
   }
 
-  /// Between lines of one port.
+  /// Between lines of one port or listener.
   private static let interval = TimeAmount.seconds(10)
 
   private let logger: Logger
@@ -42,7 +44,7 @@ package final class HandshakeReports: Sendable {
     self.logger = logger
   }
 
-  func failed(_ failure: HandshakeFailure, _ port: Port, _ address: SocketAddress?) {
+  func failed(_ failure: HandshakeFailure, _ port: Port, listener: String?, _ address: SocketAddress?) {
     let key = Key(port: port, reason: failure.label)
     // A connection that only ends is a probe's, most likely.
     let level: Logger.Level = failure == .closed ? .debug : .notice
@@ -52,12 +54,13 @@ package final class HandshakeReports: Sendable {
       counter.increment()
       // Frequent probes must not use up the lines that real failures need.
       guard level >= logger.logLevel else { return nil }
-      return state.throttles[port, default: LogThrottle(interval: Self.interval)].admit(at: .now())
+      return state.throttles[[port.rawValue, listener], default: LogThrottle(interval: Self.interval)].admit(at: .now())
     }
     guard let leftOut else { return }
     var metadata: Logger.Metadata = [
       "port": "\(port.rawValue)", "reason": "\(failure)", "peer": "\(address.map { "\($0)" } ?? "unknown")",
     ]
+    metadata["listener"] = listener.map { "\($0)" }
     if leftOut > 0 { metadata["left_out"] = "\(leftOut)" }
     logger.log(level: level, "refused a TLS handshake", metadata: metadata)
   }
@@ -73,15 +76,18 @@ final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHandler {
   typealias InboundIn = ByteBuffer
 
   private let port: HandshakeReports.Port
+  private let listener: String?
   private let reports: HandshakeReports
   private let lease: ConnectionLease?
   private let onCompleted: () -> Void
 
   init(
-    port: HandshakeReports.Port, reports: HandshakeReports, lease: ConnectionLease?, onCompleted: @escaping () -> Void
+    port: HandshakeReports.Port, listener: String?, reports: HandshakeReports, lease: ConnectionLease?,
+    onCompleted: @escaping () -> Void
   ) {
     self.onCompleted = onCompleted
     self.port = port
+    self.listener = listener
     self.reports = reports
     self.lease = lease
   }
@@ -97,7 +103,7 @@ final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHandler {
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
     guard let failure = error as? HandshakeFailure else { return context.fireErrorCaught(error) }
-    reports.failed(failure, port, lease?.client ?? context.channel.remoteAddress)
+    reports.failed(failure, port, listener: listener, lease?.client ?? context.channel.remoteAddress)
     context.fireErrorCaught(error)
     context.close(promise: nil)
   }

@@ -47,13 +47,16 @@ package struct NodeTLS: Sendable {
   package func secureKafkaClient(
     _ channel: any Channel, lease: ConnectionLease, on listener: String, as caller: TLSContexts.Caller
   ) throws -> () -> CertificateIdentity? {
-    try secure(channel, listeners[listener]?.current ?? server.current, for: caller, port: .kafka, lease: lease)
+    try secure(
+      channel, listeners[listener]?.current ?? server.current, for: caller, port: .kafka, listener: listener,
+      lease: lease)
   }
 
   /// For one who calls the HTTP API.
   package func secureHTTPClient(_ channel: any Channel, lease: ConnectionLease, takesPasswords: Bool = false) throws {
     _ = try secure(
-      channel, server.current, for: takesPasswords || takesTokens ? .httpGuest : .httpClient, port: .http, lease: lease)
+      channel, server.current, for: takesPasswords || takesTokens ? .httpGuest : .httpClient,
+      port: takesPasswords ? .registry : .http, lease: lease)
   }
 
   /// For a node that calls.
@@ -76,22 +79,22 @@ package struct NodeTLS: Sendable {
 
   private func secure(
     _ channel: any Channel, _ contexts: TLSContexts, for caller: TLSContexts.Caller, port: HandshakeReports.Port,
-    lease: ConnectionLease? = nil, onEnding: (@Sendable (ConnectionEnding) -> Void)? = nil
+    listener: String? = nil, lease: ConnectionLease? = nil, onEnding: (@Sendable (ConnectionEnding) -> Void)? = nil
   ) throws -> () -> CertificateIdentity? {
     let pipeline = channel.pipeline.syncOperations
     try contexts.addServerHandlers(to: pipeline, for: caller, revocation: watch.revocation)
     // Members have few connections, and large writes are their usual work.
     if port != .peer { try pipeline.addHandler(PiecewiseFlushHandler()) }
-    return try follow(channel, contexts, port, lease: lease, onEnding: onEnding)
+    return try follow(channel, contexts, port, listener: listener, lease: lease, onEnding: onEnding)
   }
 
   private func follow(
-    _ channel: any Channel, _ contexts: TLSContexts, _ port: HandshakeReports.Port, lease: ConnectionLease? = nil,
-    onEnding: (@Sendable (ConnectionEnding) -> Void)? = nil
+    _ channel: any Channel, _ contexts: TLSContexts, _ port: HandshakeReports.Port, listener: String? = nil,
+    lease: ConnectionLease? = nil, onEnding: (@Sendable (ConnectionEnding) -> Void)? = nil
   ) throws -> () -> CertificateIdentity? {
     let pipeline = channel.pipeline.syncOperations
     let admission = try pipeline.handler(type: PeerAdmissionHandler.self)
-    let watcher = HandshakeWatcher(port: port, reports: reports, lease: lease) {
+    let watcher = HandshakeWatcher(port: port, listener: listener, reports: reports, lease: lease) {
       guard let (identity, validity) = admission.peer else { return }
       let isOfNodes = port == .peer || port == .dialed
       let connection = CertificateWatch.Connection(

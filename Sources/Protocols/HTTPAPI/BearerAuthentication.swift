@@ -8,8 +8,13 @@ import Transport
 package struct BearerAuthentication: RouterMiddleware {
   private let tokens: TokenVerifier
   private let answers: HTTPAnswers
+  private let attempt: LoginAttempt
 
-  package init(tokens: TokenVerifier, answers: HTTPAnswers) { (self.tokens, self.answers) = (tokens, answers) }
+  package init(tokens: TokenVerifier, answers: HTTPAnswers, port: LoginAttempt.Port = .http) {
+    self.tokens = tokens
+    self.answers = answers
+    attempt = LoginAttempt(port)
+  }
 
   @concurrent package func handle(
     _ request: Request, context: APIRequestContext,
@@ -21,12 +26,12 @@ package struct BearerAuthentication: RouterMiddleware {
     let address = context.lease?.client
     let eventLoop = channel.eventLoop
     if let token = request.headers[.authorization].flatMap(TokenVerifier.token(inHeader:)) {
-      switch try await tokens.verify(token, from: address, on: eventLoop).get() {
+      switch try await tokens.verify(token, from: address, for: attempt, on: eventLoop).get() {
       case .success(let login): context.login = (login.identity, eventLoop.now + login.lifetime)
       case .failure(let refusal): return response(to: refusal)
       }
     } else if await context.certificate == nil {
-      return response(to: tokens.refuseAnonymous(from: address))
+      return response(to: tokens.refuseAnonymous(from: address, for: attempt))
     }
     return try await next(request, context)
   }

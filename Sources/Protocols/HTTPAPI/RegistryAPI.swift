@@ -42,7 +42,7 @@ package struct RegistryAPI: RouterMiddleware {
     var context = context
     if broker.gate.hasAccessRules, words.count == 2, words[0].lowercased() == "basic" {
       let pair = String(decoding: Data(base64Encoded: String(words[1])) ?? Data(), as: UTF8.self).split(
-        separator: ":", maxSplits: 1)
+        separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
       do {
         guard pair.count == 2,
           let identity = try await logIn(String(pair[0]), String(pair[1]), context.lease?.client)

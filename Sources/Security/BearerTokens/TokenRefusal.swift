@@ -19,6 +19,8 @@ package struct TokenRefusal: Error, Hashable, CustomStringConvertible {
 
   package let reason: Reason
   package let description: String
+  /// The user that the token names, unverified. It is only for the log.
+  package internal(set) var user: String?
 
   init(_ reason: Reason, _ description: String) { (self.reason, self.description) = (reason, description) }
 

@@ -28,7 +28,8 @@ package final class TokenVerifier: Sendable {
   private let logger: Logger
   private let cache = Mutex(Cache())
   private let pending = Atomic(0)
-  private let throttle = Mutex(LogThrottle())
+  /// By port and listener.
+  private let throttles = Mutex<[[String?]: LogThrottle]>([:])
   private let verified = Counter(label: "proglog_token_verifications_total")
   private let refused = Dictionary(
     uniqueKeysWithValues: TokenRefusal.Reason.allCases.map {
@@ -50,9 +51,9 @@ package final class TokenVerifier: Sendable {
 
   /// Completes at once for a token that was verified before. Any other is verified off the event loop.
   ///
-  /// - Parameter address: of the caller, for the log.
+  /// `address` and `attempt` are for the log.
   package func verify(
-    _ token: String, from address: SocketAddress?, on eventLoop: any EventLoop
+    _ token: String, from address: SocketAddress?, for attempt: LoginAttempt, on eventLoop: any EventLoop
   ) -> EventLoopFuture<Result<TokenLogin, TokenRefusal>> {
     var text = token
     let digest = text.withUTF8 { SHA256.hash(data: UnsafeRawBufferPointer($0)) }
@@ -60,23 +61,25 @@ package final class TokenVerifier: Sendable {
     guard pending.add(1, ordering: .relaxed).newValue <= Self.maximumPending else {
       pending.subtract(1, ordering: .relaxed)
       let refusal = TokenRefusal(.unavailable, "\(Self.maximumPending) tokens are being verified; try again")
-      report(refusal, address)
+      report(refusal, address, attempt)
       return eventLoop.makeSucceededFuture(.failure(refusal))
     }
     // Unstructured, as an event loop waits for nobody. The task ends with the next read of the keys at the latest.
     return eventLoop.makeFutureWithTask {
       defer { self.pending.subtract(1, ordering: .relaxed) }
       do throws(TokenRefusal) { return .success(try await self.verify(token, digest)) } catch {
-        self.report(error, address)
-        return .failure(error)
+        var refusal = error
+        refusal.user = (try? SignedToken(token))?.claims.texts[self.rules.subjectClaim]
+        self.report(refusal, address, attempt)
+        return .failure(refusal)
       }
     }
   }
 
   /// For a call that has neither a token nor a certificate.
-  package func refuseAnonymous(from address: SocketAddress?) -> TokenRefusal {
+  package func refuseAnonymous(from address: SocketAddress?, for attempt: LoginAttempt) -> TokenRefusal {
     let refusal = TokenRefusal(.missing, "send a token as \"authorization: Bearer\", or use a client certificate")
-    report(refusal, address)
+    report(refusal, address, attempt)
     return refusal
   }
 
@@ -104,11 +107,15 @@ package final class TokenVerifier: Sendable {
     return login
   }
 
-  private func report(_ refusal: TokenRefusal, _ address: SocketAddress?) {
+  private func report(_ refusal: TokenRefusal, _ address: SocketAddress?, _ attempt: LoginAttempt) {
     refused[refusal.reason]?.increment()
-    guard let leftOut = throttle.withLock({ $0.admit(at: .now()) }) else { return }
-    logger.notice(
-      "refused a token",
-      metadata: ["peer": "\(address.map { "\($0)" } ?? "unknown")", "reason": "\(refusal)", "left_out": "\(leftOut)"])
+    let place = [attempt.port.rawValue, attempt.listener]
+    guard let leftOut = throttles.withLock({ $0[place, default: LogThrottle()].admit(at: .now()) }) else { return }
+    var attempt = attempt
+    attempt.user = refusal.user ?? attempt.user
+    var metadata = attempt.metadata(peer: address)
+    metadata["reason"] = "\(refusal)"
+    metadata["left_out"] = "\(leftOut)"
+    logger.notice("refused a token", metadata: metadata)
   }
 }

@@ -9,12 +9,14 @@ extension TokenVerifier {
     let ended = RPCStatus(
       .unauthenticated, "the token expired during the call; call again with a new one",
       details: [RPCStatus.errorInfo("TOKEN_EXPIRED")])
+    let attempt = LoginAttempt(.rpc)
     return { [self] metadata, peer, eventLoop in
       guard let token = metadata.first("authorization").flatMap(Self.token(inHeader:)) else {
         guard peer.certificate == nil else { return nil }
-        return eventLoop.makeSucceededFuture(.failure(RPCStatus(refuseAnonymous(from: peer.remoteAddress))))
+        return eventLoop.makeSucceededFuture(
+          .failure(RPCStatus(refuseAnonymous(from: peer.remoteAddress, for: attempt))))
       }
-      return verify(token, from: peer.remoteAddress, on: eventLoop).map { result in
+      return verify(token, from: peer.remoteAddress, for: attempt, on: eventLoop).map { result in
         result.mapError(RPCStatus.init).map {
           RPCLogin(identity: Principal(identity: $0.identity), end: eventLoop.now + $0.lifetime, statusAtEnd: ended)
         }

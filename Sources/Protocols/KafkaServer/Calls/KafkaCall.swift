@@ -1,4 +1,5 @@
 import Authorization
+import BearerTokens
 import Broker
 import KafkaProtocol
 import LogFormat
@@ -66,6 +67,13 @@ final class KafkaSession {
 
   /// Connections are counted against this user's share. Without one they count by address, because all teams are ANONYMOUS.
   var provenUser: String? { proven?.identity.subject.text }
+
+  /// The login that is under way, or else the one in force, for the log.
+  var attempt: LoginAttempt {
+    LoginAttempt(
+      .kafka, listener: listener.name, mechanism: exchange?.state.mechanism.rawValue,
+      user: exchange?.state.user ?? provenUser)
+  }
 
   var loginKind: ListenerSecurity.Login {
     if let login { return login.expiry == nil ? .password : .token }

@@ -359,7 +359,7 @@ final class KafkaConnection: ChannelDuplexHandler {
   func refuse(_ reason: String, _ label: String) {
     guard let context else { return }
     isClosing = true
-    handlers.report(reason, label, client)
+    handlers.report(reason, label, client, session.attempt)
     writeGathered()
     end()
     context.close(promise: nil)

@@ -42,7 +42,9 @@ struct SaslExchange {
   private static let impersonation = Step.failure(
     "acting as another user is not supported; leave the authorization ID out")
 
-  private let mechanism: Mechanism
+  let mechanism: Mechanism
+  /// Who the client says that it is, once a well-formed message has said so.
+  private(set) var user: String?
   private let nonce: String
   private var challenge: Challenge?
   /// As whom a client with a bearer token wants to act.
@@ -80,19 +82,22 @@ struct SaslExchange {
   mutating func verified(_ result: Result<TokenLogin, TokenRefusal>, at now: NIODeadline) -> Step {
     switch result {
     case .success(let login):
+      user = login.identity.subject.text
       guard wantedUser.map(Subject.init) ?? login.identity.subject == login.identity.subject else {
         return Self.impersonation
       }
       return .success(KafkaLogin(identity: login.identity, basis: .token(end: now + login.lifetime)), token: "")
-    case .failure(let error) where error.isTemporary: return .tryAgain(error.description)
     case .failure(let error):
+      user = error.user
+      if error.isTemporary { return .tryAgain(error.description) }
       refusal = error.description
       return .challenge(BearerMessage.errorChallenge)
     }
   }
 
-  private func checkPassword(_ fields: [String], _ accounts: Accounts) -> Step {
+  private mutating func checkPassword(_ fields: [String], _ accounts: Accounts) -> Step {
     guard fields.count == 3 else { return malformed }
+    user = fields[1]
     guard fields[0].isEmpty || fields[0] == fields[1] else { return Self.impersonation }
     return Self.step(for: fields[1], password: fields[2], accounts)
   }
@@ -113,8 +118,9 @@ struct SaslExchange {
     guard fields.count >= 4, ["n", "y"].contains(fields[0]), let escaped = fields[2].value(of: "n"),
       let clientNonce = fields[3].value(of: "r")
     else { return malformed }
-    guard fields[1].isEmpty || fields[1].value(of: "a") == escaped else { return Self.impersonation }
     let name = escaped.unescapedName
+    user = name
+    guard fields[1].isEmpty || fields[1].value(of: "a") == escaped else { return Self.impersonation }
     guard accounts.canTell(of: name) else { return Self.usersUnknown }
     // Also for a known user, whose answer would else come sooner.
     let decoy = accounts.decoy(for: name, scram)

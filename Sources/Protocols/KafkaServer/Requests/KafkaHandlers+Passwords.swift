@@ -1,4 +1,5 @@
 package import Authorization
+import BearerTokens
 import Broker
 package import NIOCore
 
@@ -15,7 +16,10 @@ extension KafkaHandlers {
     completion: @escaping (Result<Identity?, any Error>) -> Void
   ) {
     func finish(_ result: Result<KafkaLogin?, any Error>) {
-      if case .success(nil) = result { report("a wrong user or password for the schema registry", "login", address) }
+      if case .success(nil) = result {
+        let attempt = LoginAttempt(.registry, mechanism: "Basic", user: name)
+        report("the user name or the password is wrong", "login", address, attempt)
+      }
       completion(result.map { $0?.identity })
     }
     let revision = broker.gate.accessRevision

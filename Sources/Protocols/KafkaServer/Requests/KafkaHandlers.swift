@@ -79,7 +79,8 @@ package final class KafkaHandlers: Sendable {
   let awaitedOffsets = Mutex(AwaitedOffsets())
   private let tracer: SpanTracer?
   private let logger: Logger
-  private let throttle = Mutex(LogThrottle())
+  /// By the kind of refusal, the listener and the mechanism, so that one kind of noise hides no other.
+  private let throttles = Mutex<[[String?]: LogThrottle]>([:])
   private let missingTopics = Mutex(MissingTopicReports())
 
   /// Call it on the node's event loop.
@@ -214,14 +215,16 @@ package final class KafkaHandlers: Sendable {
   }
 
   /// For a refusal whose reason the protocol has no field for.
-  func report(_ reason: String, _ label: String, _ address: SocketAddress?) {
+  func report(_ reason: String, _ label: String, _ address: SocketAddress?, _ attempt: LoginAttempt? = nil) {
     metrics.refused(label)
-    guard let leftOut = throttle.withLock({ $0.admit(at: environment.now) }) else { return }
-    logger.notice(
-      "refused a Kafka client",
-      metadata: [
-        "peer": "\(address.map { "\($0)" } ?? "unknown")", "reason": "\(reason)", "left_out": "\(leftOut)",
-      ])
+    let kind = [label, attempt?.listener, attempt?.mechanism]
+    guard let leftOut = throttles.withLock({ $0[kind, default: LogThrottle()].admit(at: environment.now) }) else {
+      return
+    }
+    var metadata = attempt?.metadata(peer: address) ?? ["peer": "\(address.map { "\($0)" } ?? "unknown")"]
+    metadata["reason"] = "\(reason)"
+    metadata["left_out"] = "\(leftOut)"
+    logger.notice(attempt?.port == .registry ? "refused a password" : "refused a Kafka client", metadata: metadata)
   }
 
   package func listener(named name: String) -> ServedListener? { listeners.first { $0.name == name } }

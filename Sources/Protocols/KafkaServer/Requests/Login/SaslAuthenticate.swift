@@ -33,7 +33,7 @@ extension KafkaHandlers {
     case .failure(let reason): fail(reason, call)
     case .tryAgain(let reason):
       // Clients take any error code for final, and connect again after a closed connection.
-      report("login postponed: \(reason)", "login", call.address)
+      report("login postponed: \(reason)", "login", call.address, call.session.attempt)
       close(call, with: nil)
     case .check(let check):
       let isTaken = passwordChecks.value.add(check) { [self] result in
@@ -44,7 +44,8 @@ extension KafkaHandlers {
       }
       if !isTaken { perform(.tryAgain("\(PasswordChecks.maximumWaiting) passwords wait to be checked"), call) }
     case .verify(let token):
-      tokens?.verify(token, from: call.address, on: call.eventLoop).assumeIsolated().whenSuccess { [self] result in
+      let verdict = tokens?.verify(token, from: call.address, for: call.session.attempt, on: call.eventLoop)
+      verdict?.assumeIsolated().whenSuccess { [self] result in
         perform(call.session.exchange?.state.verified(result, at: environment.now), call)
       }
     }
@@ -69,7 +70,7 @@ extension KafkaHandlers {
   }
 
   private func fail(_ reason: String, _ call: KafkaCall) {
-    report("login failed: \(reason)", "login", call.address)
+    report("login failed: \(reason)", "login", call.address, call.session.attempt)
     let parts = SaslAuthenticateRequest.encode(
       .with { ($0.error, $0.message) = (.saslAuthenticationFailed, reason) }, to: call.header)
     close(call, with: call.isBare ? nil : parts)

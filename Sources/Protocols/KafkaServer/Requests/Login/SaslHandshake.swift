@@ -18,7 +18,8 @@ extension KafkaHandlers {
       report(
         offered.isEmpty
           ? "it wants to log in, but \(absenceOfSASL(on: call.session))"
-          : "SASL mechanism \(request.mechanism.prefix(40).debugDescription) is not supported", "login", call.address)
+          : "SASL mechanism \(request.mechanism.prefix(40).debugDescription) is not supported", "login", call.address,
+        call.session.attempt)
     }
     call.answer(SaslHandshakeRequest.self, response)
   }
