@@ -31,11 +31,11 @@ import Testing
   }
 
   /// Returns the brokers that log-0 names on its default listener.
-  private func brokers(_ addresses: KafkaAddresses) -> [String] {
-    addresses.listen(at: Self.advertisement("log-0.svc:9092"), rpcHost: "log-0.svc")
+  private func brokers(_ addresses: KafkaAddresses, own: String = "front:1", _ status: NodeStatus? = nil) -> [String] {
+    addresses.listen(at: Self.advertisement(own), rpcHost: "log-0.svc")
     let security = ListenerSecurity(usesTLS: false, logins: [.anonymous])
     let listener = ServedListener(KafkaListener(name: KafkaListener.defaultName, port: 9092, security: security))
-    return addresses.cluster(status(at: 0), on: listener).brokers.map { "\($0.host):\($0.port)" }
+    return addresses.cluster(status ?? self.status(at: 0), on: listener).brokers.map { "\($0.host):\($0.port)" }
   }
 
   @Test(
@@ -44,7 +44,7 @@ import Testing
       ([.advertises(advertisement("own:2"))], "gossip:1", "own:2"),
       ([.advertises(advertisement("own:2")), .failed], "gossip:1", "own:2"),
       ([.inGossip, .advertises(advertisement("own:2"))], "gossip:1", "own:2"),
-      ([.inGossip], "gossip:1", "gossip:1"), ([.inGossip], nil, "log-1.svc:9092"),
+      ([.inGossip], "gossip:1", "gossip:1"), ([.inGossip], nil, nil),
     ] as [([KafkaAddresses.Answer], String?, String?)])
   func `A member is listed where it has said that it is, and gossip counts only if it refers to that`(
     answers: [KafkaAddresses.Answer], gossiped: String?, listed: String?
@@ -52,7 +52,7 @@ import Testing
     let addresses = KafkaAddresses()
     for answer in answers { addresses.note(answer, of: "log-1") }
     if let gossiped { addresses.hear([(Self.peers[1], true, ["kafka": gossiped])]) }
-    #expect(brokers(addresses) == ["log-0.svc:9092", listed].compactMap(\.self))
+    #expect(brokers(addresses) == ["front:1", listed].compactMap(\.self))
   }
 
   @Test func `Only members with an address are brokers`() {
@@ -99,11 +99,28 @@ import Testing
     #expect(quorum.observers.map(\.id) == [2] && quorum.observers.map(\.endOffset) == [last - 2])
   }
 
-  @Test func `No address is guessed that another member has`() {
+  @Test(
+    arguments: [
+      ("log-0.svc:1", nil, ["log-0.svc:1", "log-1.svc:1", "log-2.svc:1"]),
+      ("log-0.svc:1", "log-1.svc:1", ["log-0.svc:1", "log-1.svc:1", "log-2.svc:1"]),
+      ("log-0.svc:1", "", ["log-0.svc:1", "log-2.svc:1"]),
+      ("log-0.svc:1", "log-1.svc:2", ["log-0.svc:1", "log-1.svc:2"]),
+      ("front:1", "log-1.svc:1", ["front:1", "log-1.svc:1"]),
+    ] as [(String, String?, [String])])
+  func `A member that was never heard is listed only if all others have one port on their own hosts`(
+    own: String, second: String?, listed: [String]
+  ) {
     let addresses = KafkaAddresses()
-    addresses.note(.inGossip, of: "log-1")
-    addresses.note(.advertises(Self.advertisement("log-1.svc:9092")), of: "log-2")
-    #expect(brokers(addresses) == ["log-0.svc:9092", "log-1.svc:9092"])
+    if let second { addresses.note(.advertises(Self.advertisement(second)), of: "log-1") }
+    #expect(brokers(addresses, own: own) == listed)
+  }
+
+  @Test func `No address is guessed where members share a host`() {
+    let members = Raft.Configuration(
+      clusterID: "c",
+      members: zip(Self.peers, ["h:1", "h:2", "other:1"]).map { Member(peer: $0, address: $1, role: .voter) })
+    let status = NodeStatus.make(Self.peers[0], address: "h:1", configuration: members, leader: Self.peers[0])
+    #expect(brokers(KafkaAddresses(), own: "h:9092", status) == ["h:9092"])
   }
 
   @Test func `A member that is down is no broker, and its replicas are offline`() {

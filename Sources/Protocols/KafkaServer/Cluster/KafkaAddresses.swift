@@ -38,8 +38,7 @@ package final class KafkaAddresses: Sendable {
       }
     }
 
-    /// Members of release 0.6.0 that were not met in gossip, as when they have joined by an RPC address.
-    var unheard: [String] { answers.filter { $0.value == .inGossip && gossiped[$0.key] == nil }.map(\.key) }
+    var lacksGossip: Bool { awaitsGossip && answers.contains { $0.value == .inGossip && gossiped[$0.key] == nil } }
   }
 
   private let state: Mutex<State>
@@ -54,7 +53,7 @@ package final class KafkaAddresses: Sendable {
   }
 
   /// Whether this node is about to learn where a member is. Clients close their connections to a broker that a response omits.
-  var isLearning: Bool { state.withLock { $0.awaitsAnswers || $0.awaitsGossip && !$0.unheard.isEmpty } }
+  var isLearning: Bool { state.withLock { $0.awaitsAnswers || $0.lacksGossip } }
 
   /// It is nil until the listeners are open.
   package var own: KafkaAdvertisement? { state.withLock(\.own) }
@@ -124,29 +123,32 @@ package final class KafkaAddresses: Sendable {
   /// The members as they are told to the clients of a listener.
   func cluster(_ status: NodeStatus, on listener: ServedListener) -> KafkaCluster {
     let own = status.peer.id.name
-    let (failed, unheard) = state.withLock { ($0.failed, $0.unheard) }
+    let failed = state.withLock(\.failed)
     // Gossip takes seconds to notice, and knows nothing of a member that joined by an RPC address.
     let down = status.configuration?.members.map(\.peer).filter {
       failed.contains($0) || status.reached[$0] == nil && !status.untried.contains($0)
     }
     let lacking = nodes(lacking: listener.name)
     let listed = listener.addressBook?.contents.members.filter { !lacking.contains($0.key) }
-    var told = told(on: listener.name, own: own)
-    // As in release 0.6.0, such a member is taken to have this node's port, unless that would be another member's address.
-    if let port = told[own]?.port,
-      listener.name == KafkaListener.defaultName || listener.settings.addresses == .own(nil)
-    {
-      for name in unheard {
-        let guess = status.configuration?[NodeID(name)].flatMap { HostPort($0.address) }
-          .map { HostPort(host: $0.host, port: port) }
-        if let guess, !told.values.contains(guess) { told[name] = guess }
-      }
-    }
+    let told = told(on: listener.name, own: own)
+    let addresses = listed?.compactMapValues { HostPort($0) } ?? Self.completing(told, status, lacking: lacking)
     let racks = advertisements(own: own).compactMapValues(\.rack)
       .merging(listedRacks()) { advertised, listed in advertised.isEmpty ? listed : advertised }
-    let cluster = KafkaCluster(
-      status, addresses: listed?.compactMapValues { HostPort($0) } ?? told, racks: racks,
-      failed: Set(down?.map(\.id.name) ?? []))
+    let cluster = KafkaCluster(status, addresses: addresses, racks: racks, failed: Set(down?.map(\.id.name) ?? []))
     return listener.sharedAddress.map(cluster.asOneBroker) ?? cluster
+  }
+
+  /// Adds the members that this node has not heard since its start, because librdkafka must be told of brokers that are down.
+  /// It does so only where their addresses follow from the log: all have hosts of their own, and the others advertise one port there.
+  private static func completing(
+    _ told: [String: HostPort], _ status: NodeStatus, lacking: Set<String>
+  ) -> [String: HostPort] {
+    guard let port = told[status.peer.id.name]?.port, let members = status.configuration?.members else { return told }
+    var usual: [String: HostPort] = [:]
+    for member in members {
+      usual[member.peer.id.name] = HostPort(member.address).map { HostPort(host: $0.host, port: port) }
+    }
+    let isUsual = Set(usual.values).count == members.count && usual.allSatisfy { told[$0.key] ?? $0.value == $0.value }
+    return isUsual ? usual.filter { !lacking.contains($0.key) } : told
   }
 }

@@ -54,7 +54,7 @@ final class ListenerReview {
     let silent = members.filter(addresses.silentNodes.contains)
     guard silent.isEmpty else {
       return (
-        "its addresses on \(silent.joined(separator: ", ")) are not known, so its clients are not told them",
+        "its addresses on \(silent.joined(separator: ", ")) are not known",
         "let this node call the gRPC API of those members"
       )
     }
