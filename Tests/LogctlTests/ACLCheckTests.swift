@@ -34,9 +34,11 @@ struct ACLCheckTests {
     g, mallory, staff
     """
 
-  private func text(_ subject: String, _ object: String, _ action: String, model: String = model) throws -> String {
+  private func text(
+    _ subject: String, _ object: String, _ action: String, model: String = model, lines: String = policy
+  ) throws -> String {
     let policy = try AccessPolicy(
-      model: SourceFile(name: "model.conf", text: model), policy: SourceFile(name: "policy.csv", text: Self.policy))
+      model: SourceFile(name: "model.conf", text: model), policy: SourceFile(name: "policy.csv", text: lines))
     return ACLCheck(subject: Subject(subject), object: Object(object), action: Action(action), policy: policy).text
   }
 
@@ -89,11 +91,19 @@ struct ACLCheckTests {
         == text("alice", "*", "consume") + "note: the topic log is called * in rules\n")
   }
 
+  @Test("a denial on log applies to * as the topic, and not as the cluster")
+  func deniedLog() throws {
+    let lines = "p, ann, *, consume, allow\np, ann, *, admin, allow\np, ann, log, *, deny"
+    let answers = try [("*", "consume"), ("log", "admin"), ("*", "admin")].map { try text("ann", $0, $1, lines: lines) }
+    #expect(answers.map { $0.prefix { $0 != ":" } } == ["denied", "denied", "allowed"])
+  }
+
   @Test("allowed by the model alone")
   func byModel() throws {
     let model = Self.model.split(separator: "m = ").first.map { "\($0)m = r.sub == 'root'" } ?? ""
     #expect(
-      try text("root", "*", "admin", model: model) == "allowed: root permitted to admin to *, by the model alone\n")
+      try text("root", "*", "admin", model: model, lines: "")
+        == "allowed: root permitted to admin to *, by the model alone\n")
   }
 
   @Test("the exit code tells allowed, denied and unusable files apart")

@@ -40,6 +40,8 @@ import Testing
     p, bob, billing, produce
     p, ann, caf\u{E9}, consume
     p, eve, cafe\u{301}, consume
+    p, ann, caf\u{E9}, admin-group
+    p, eve, cafe\u{301}, admin-group
     p, eve, orders, consume
 
     """
