@@ -95,7 +95,8 @@ def add_earlier_member(site, cluster, load, s3, is_raised):
     def role():
         return next((line.split()[1] for line in cluster.attempt("cluster", "status").stdout.splitlines() if line.startswith("   late")), None)
 
-    node = Logd(EARLIER, site.folder, "late", f"--start-join-addrs=127.0.0.1:{cluster.leader().ports['gossip']}", *FLAGS,
+    # With a gossip address, an earlier release would wait for the leader to add it unasked.
+    node = Logd(EARLIER, site.folder, "late", f"--start-join-addrs=127.0.0.1:{cluster.leader().ports['rpc']}", *FLAGS,
                 ports=fixed_ports(1)[0], environment=s3)
     site.callback(node.kill)
     node.start()
