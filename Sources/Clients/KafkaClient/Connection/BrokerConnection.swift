@@ -48,6 +48,7 @@ struct BrokerConnection: Sendable {
     (self.broker, self.settings, self.isProven) = (broker, settings, isProven)
     let (host, port) = (broker.address.host, broker.address.port)
     let reads = AdaptiveRecvByteBufferAllocator(minimum: 4096, initial: 65_536, maximum: Self.largestReadBytes)
+    let tls = (settings.tls?.hasIdentity == true ? settings.rereadTLS() : nil) ?? settings.tls
     let connecting = ClientBootstrap(group: group).connectTimeout(TimeAmount(settings.requestTimeout))
       .channelOption(.recvAllocator, value: reads).connect(host: host, port: port)
       .flatMapThrowing { channel in
@@ -55,7 +56,7 @@ struct BrokerConnection: Sendable {
         let handler = ExchangeHandler()
         do {
           try channel.pipeline.syncOperations.addHandler(handler)
-          if let tls = settings.tls {
+          if let tls {
             // An address is no server name; the certificate is then checked against the peer's address.
             let name = (try? SocketAddress(ipAddress: host, port: port)) == nil ? host : nil
             try channel.pipeline.syncOperations.addHandler(tls.handler(serverName: name), position: .first)

@@ -12,6 +12,8 @@ package struct KafkaClientSettings: Sendable {
   /// The longest silence of a broker that owes an answer, and the longest wait for a connection.
   var requestTimeout = defaultRequestTimeout
   var tls: TLSSettings?
+  /// Reads the stores again, whose certificate may have been renewed. It returns nil while they are wrong or half written.
+  private(set) var rereadTLS: @Sendable () -> TLSSettings? = { nil }
   var login: SaslLogin?
 
   /// - Parameter bootstrap: `host:port,host:port`; overrides `bootstrap.servers`.
@@ -52,7 +54,13 @@ package struct KafkaClientSettings: Sendable {
         throw security.refused("\(security.shown) is unknown: write PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
       }
       if name.hasPrefix("SASL") { login = try SaslLogin(&reader, security: security) }
-      if name.hasSuffix("SSL") { tls = try TLSSettings(&reader, security: security) }
+      if name.hasSuffix("SSL") {
+        rereadTLS = { [reader] in
+          var reader = reader
+          return try? TLSSettings(&reader, security: security)
+        }
+        tls = try TLSSettings(&reader, security: security)
+      }
     }
     ignoredKeys = reader.unreadKeys
   }
