@@ -119,7 +119,8 @@ def upgrade(part: str) -> Inputs:
     common = RELEASE_BUILD + files("hack/test-upgrade", "hack/cluster.sh")
     match part:
         case "processes":
-            tests = (f"{PYTHON_TESTS}/{name}.py" for name in ("rolling_upgrade", "test_listeners", "test_clocks"))
+            names = ("rolling_upgrade", "test_listeners", "test_clocks", "test_certificate_ends")
+            tests = (f"{PYTHON_TESTS}/{name}.py" for name in names)
             return common + PYTEST + python(*tests)
         case "kube":
             return common + pod_tests()
