@@ -53,7 +53,7 @@ def await_line(members, message, connection=None, **fields):
 
 
 def fail_login(members, node, listener, mechanism, user):
-    """Returns the client's socket, and what it was told."""
+    """Returns the client, and what it was told."""
     client = Client(members.ports[node][listener], members.certificates)
     assert client.ask("SaslHandshake", 1, mechanism=mechanism).error_code == 0
 
@@ -69,18 +69,18 @@ def fail_login(members, node, listener, mechanism, user):
         nonce = send(f"n,,n={user},r=abc".encode()).auth_bytes.split(b",")[0]
         answer = send(b"c=biws," + nonce + b",p=AAAA")
     assert answer.error_code == 58
-    return client.socket, answer.error_message
+    return client, answer.error_message
 
 
 @pytest.mark.parametrize(("node", "listener"), [(0, "apps"), (1, "front")], ids=["direct", "relayed"])
 @pytest.mark.parametrize(("mechanism", "user"), [("PLAIN", "ann"), ("SCRAM-SHA-512", "nobody"), ("OAUTHBEARER", "tom")])
 def test_kafka(members, node, listener, mechanism, user):
-    connection, told = fail_login(members, node, listener, mechanism, user)
+    client, told = fail_login(members, node, listener, mechanism, user)
     assert user not in told
     fields = {"port": "kafka", "listener": listener, "mechanism": mechanism, "user": user}
-    await_line(members, "login failed", connection, **fields)
+    await_line(members, "login failed", client.socket, **fields)
     if mechanism == "OAUTHBEARER":
-        await_line(members, "refused a token", connection, **fields)
+        await_line(members, "refused a token", client.socket, **fields)
 
 
 def test_a_name_is_cut_and_breaks_no_line_and_repetitions_are_left_out(members):
