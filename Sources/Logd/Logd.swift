@@ -76,7 +76,7 @@ struct Logd: AsyncParsableCommand {
     let settings: RawSettings
     do {
       settings = try readSettings(environment: ProcessInfo.processInfo.environment)
-      configuration = try NodeConfiguration(settings, hostName: Self.hostName())
+      configuration = try NodeConfiguration(settings, hostName: Machine.hostName)
     } catch {
       throw Self.refuse(error)
     }
@@ -150,13 +150,6 @@ struct Logd: AsyncParsableCommand {
     do throws(EditedTextError) { return try EditedText(decoding: bytes).text } catch {
       throw ConfigurationError(origin: origin, problem: "\(path): \(error)", allowed: "")
     }
-  }
-
-  static func hostName() -> String {
-    // HOST_NAME_MAX is 64 on Linux.
-    var name = [CChar](repeating: 0, count: 65)
-    guard gethostname(&name, name.count - 1) == 0 else { return "logd" }
-    return String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
   }
 }
 

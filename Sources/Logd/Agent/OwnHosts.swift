@@ -28,7 +28,7 @@ final class OwnHosts: Sendable {
     let own = [configuration.bindAddress, configuration.advertiseRPCAddress, configuration.advertiseGossipAddress]
     let addresses = (own + kafka).compactMap(\.self) + configuration.startJoinAddresses
     let pages = configuration.httpAllowedOrigins.compactMap { $0.split(separator: "://").last.map(String.init) }
-    let hosts = addresses.map(\.description) + pages + [configuration.nodeName, Logd.hostName()]
+    let hosts = addresses.map(\.description) + pages + [configuration.nodeName, Machine.hostName]
     names = Set(hosts.map { RequestHost($0).name })
     self.logger = logger
   }
