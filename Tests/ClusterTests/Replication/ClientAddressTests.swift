@@ -17,7 +17,8 @@ extension ReplicationTests {
       let directory = try TemporaryDirectory()
       let file = directory.file("addresses.yaml")
       try Self.text("203.0.113.9").write(toFile: file, atomically: true, encoding: .utf8)
-      try await LogdCluster.with(2, arguments: ["--client-addresses-file", file, "--no-forwarding"]) { cluster in
+      let flags = ["--client-addresses-file", file, "--no-forwarding", "--http-allowed-origins", "http://lb.example"]
+      try await LogdCluster.with(2, arguments: flags) { cluster in
         let registered = cluster.nodes.map(\.rpcAddress)
         for node in cluster.nodes {
           for authority in ["log.default.svc:8400", "n.log-headless.default.svc", node.rpcAddress] {
