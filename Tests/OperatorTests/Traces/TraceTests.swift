@@ -91,7 +91,7 @@ import Testing
     .enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"),
     arguments: [
       (TraceMistake.trustsRestoredOwners, "no resource has asked this log"), (.deletesTopicsByCache, "topic shop."),
-      (.ignoresFullVolumes, "'nothing needs attention' while producers are refused"),
+      (.ignoresFullVolumes, "nothing else needs attention' while producers are refused"),
       (.trustsStorageClass, "gives no volumes"), (.deletesUndeletedTopic, "no resource has asked this log"),
       (.ignoresMirrors, "the topic of a mirror"), (.recordsUnprovedService, "the right endpoint is refused"),
       (.trustsSilence, "a token for losing records"), (.deletesQueuesByCache, "queue shop."),
