@@ -118,8 +118,8 @@ def schemas():
     def case(name, method, target, condition, **more):
         def send(user):
             body = json.dumps(dict(compatibility="NONE", schema=json.dumps(dict(type="int", number=next(numbers)))))
-            answer = succeed(user, API + name, method=method, target=target, body=base64.b64encode(body.encode()).decode())
-            return {200: "OK", 403: DENIED}.get(answer["status"]), answer
+            code, answer = call(user, API + name, method=method, target=target, body=base64.b64encode(body.encode()).decode())
+            return {200: "OK", 403: DENIED}.get(answer["status"]) if code == "OK" else code, answer
 
         return Case(API + name, send, meets=[condition], **more)
 
