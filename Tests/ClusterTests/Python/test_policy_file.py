@@ -92,6 +92,7 @@ class Readers(unittest.TestCase):
             call("ann", API + "Queues/DeleteQueue", name="jobs"),
             call("ann", API + "Queues/RemoveTopics", name="jobs", topics=["jobs"]),
             call("ann", API + "Queues/ResetQueue", name="jobs", starts=[dict(topic="jobs", offset=100)]),
+            call("ann", API + "Queues/ResetQueue", name="of-kafka", starts=[dict(topic="jobs", offset=100)]),
             call("ann", API + "Queues/AlterGroupSettings", group="jobs", reset_settings=[DEAD_LETTERS]),
             call("ann", API + "Queues/CreateQueue", name="jobs", topics=["jobs"], reset_settings=[DEAD_LETTERS]),
             call("ann", API + "Queues/CreateQueue", name="jobs", topics=["jobs", "orders"]),
@@ -117,6 +118,10 @@ class Readers(unittest.TestCase):
         succeed("ann", "log.v2.Queues/Acknowledge", queue="jobs", acknowledgements=[accept])
         self.assertIn("99", str(succeed("owner", API + "Queues/PurgeQueue", name="jobs")))
         self.assertEqual(call("owner", API + "Topics/DeleteTopic", name="jobs")[0], DENIED)
+
+    def test_whoever_may_delete_a_queue_sees_it(self):
+        self.assertEqual(call("root", API + "Queues/DescribeQueue", name="jobs")[0], "OK")
+        self.assertEqual(reads("root", "jobs"), {DENIED})
 
     def test_the_authorized_operations_agree(self):
         for user, expected in [("ann", LOOK_AND_USE), ("owner", LOOK_AND_USE | {"DELETE", "ALTER_CONFIGS"})]:

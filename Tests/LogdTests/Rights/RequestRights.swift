@@ -22,7 +22,7 @@ enum RequestRights {
   private static let deadLetters = when("to name a dead-letter topic", .writeTopic)
   private static let createQueue = all(.useGroup, .changeGroupSettings, .readTopic) + deadLetters
   private static let work = all(.useGroup, .readTopic)
-  private static let resetQueue = work + when("for a queue with fixed topics", .deleteGroup)
+  private static let resetQueue = work + all(.resetQueue) + when("for a queue with fixed topics", .deleteGroup)
 
   private static let listJobs = all(.seeGroup) + listing(.seeOffsets)
   private static let redrive =

@@ -22,6 +22,7 @@ package enum Right: CaseIterable, Sendable {
   case useGroup
   case seeGroup
   case deleteGroup
+  case resetQueue
   case seeGroupSettings
   case changeGroupSettings
   case findGroupCoordinator
@@ -109,9 +110,11 @@ package enum Right: CaseIterable, Sendable {
     case .deleteTopic: Rule(.topic, .delete, or: .onCluster(.delete), file: .admin)
     case .placeTopic: Rule(.topic, .alter, or: .onlyAlterCluster, file: .admin)
     case .useGroup: Rule(.group, .read, file: .consume)
-    case .seeGroup: Rule(.group, .describe, file: .consume, also: .monitor)
+    case .seeGroup: Rule(.group, .describe, file: .consume, also: [.admin, .monitor])
     case .deleteGroup: Rule(.group, .delete, file: .admin)
-    case .seeGroupSettings: Rule(.group, .describeConfigs, file: .consume, also: .monitor)
+    // Kafka asks only for Read. But a reset drops jobs as a purge does, which a read-only rule must not allow.
+    case .resetQueue: Rule(.group, .read, file: .admin)
+    case .seeGroupSettings: Rule(.group, .describeConfigs, file: .consume, also: [.admin, .monitor])
     case .changeGroupSettings: Rule(.group, .alterConfigs, file: .admin)
     case .findGroupCoordinator: Rule(.group, .describe, file: .consume, also: .anyLine)
     case .useTransactionalID: Rule(.transactionalID, .write, file: .produce)

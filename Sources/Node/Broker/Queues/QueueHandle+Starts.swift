@@ -23,11 +23,12 @@ extension QueueHandle {
     let topics = log.topics?.names(of: starts.keys).map(\.topic.rawValue) ?? []
     findStarts(in: topics, settings) { found in
       let operation = "reset queue \(name) in \(topics.joined(separator: ", "))"
-      // Kafka lets every consumer reset a share group. A queue that somebody has set up is protected from its workers.
+      // Kafka lets every consumer with an ACL reset a share group. A queue that somebody has set up is protected from its workers.
       let isProtected = exists && settings.hasFixedTopics
       let cause: TopicAddition.Cause = isProtected ? .administration(namesDeadLetterTopic: false) : .subscription
       submit(auditing: operation, addingTopicsBy: cause, completion) { () throws(BrokerError) in
         for topic in topics { try gate.permit(.readTopic, on: topic, to: caller) }
+        try queues.groups.permit(name, to: caller, right: .resetQueue)
         if isProtected { try queues.groups.permit(name, to: caller, right: .deleteGroup) }
         if isProtected, topics.contains(where: isNew(topic:)) {
           try queues.groups.permit(name, to: caller, right: .changeGroupSettings)
