@@ -74,9 +74,10 @@ struct Agent {
     let usage = UsageScrapes()
     OpsAPI(health: health, metrics: metrics, usage: usage).addRoutes(to: router)
     let hosts = OwnHosts(configuration, logger: logger)
-    // A node with certificates serves no records without TLS, and cannot know the names by which it is monitored.
+    // This port serves no records, and a node on a network cannot know the names by which it is monitored.
+    let isMonitored = configuration.serverTLS != nil || !configuration.bindAddress.isLoopback
     let ops = HTTPListener(
-      responder: router.buildResponder(), hosts: hosts, checksOnlyBrowsers: configuration.serverTLS != nil,
+      responder: router.buildResponder(), hosts: hosts, checksOnlyBrowsers: isMonitored,
       forbidden: { OpsAPI.text(.forbidden, $0) }, keeper: keeper, port: .ops,
       address: HostPort(host: configuration.bindAddress.host, port: configuration.opsPort),
       what: "ops endpoints", setting: .opsPort, shutdownTimeout: .seconds(1), logger: logger
