@@ -109,8 +109,18 @@ import Testing
         peer: Peer(id: NodeID(name), incarnation: me.incarnation), address: "\(name):2", role: .voter,
         clusterID: cluster, wasMember: false)
     }
-    #expect(JoinState.contacts(seen: seen, status(.none)) == ["y:2", "z:2"])
-    #expect(JoinState.contacts(seen: seen, status(.voter)) == ["z:2", "a:1"])
+    let state = JoinState(role: .voter)
+    #expect(state.contacts(seen: seen, given: ["g:1"], status(.none), elapsed: .zero) == ["y:2", "z:2"])
+    #expect(state.contacts(seen: seen, given: ["g:1"], status(.voter), elapsed: .seconds(1)) == ["z:2", "g:1", "a:1"])
+  }
+
+  @Test("without gossip, a node asks only if it was told to join, and only until it has joined")
+  func withoutGossip() {
+    var state = JoinState(role: .voter)
+    #expect(state.contacts(seen: [], given: [], status(.learner), elapsed: .seconds(1)).isEmpty)
+    #expect(state.contacts(seen: [], given: ["g:1"], status(.learner), elapsed: .seconds(1)) == ["g:1", "a:1"])
+    #expect(state.next(status(.voter), elapsed: .seconds(1)) == .rest)
+    #expect(state.contacts(seen: [], given: ["g:1"], status(.learner), elapsed: .seconds(2)).isEmpty)
   }
 
   @Test("a member that hears of no leader asks whether it still is one, but not at once")

@@ -21,12 +21,16 @@ struct JoinState {
   /// time-outs, in which a cluster with a quorum has long elected one.
   static let maximumSilence = Duration.seconds(10)
 
+  /// For gossip, which tells RPC addresses: an address to join may be one of gossip's, where nobody speaks gRPC.
+  private static let headStart = Duration.seconds(1)
+
   /// The role that the node requests. Asking to be a learner changes no member's role.
   let role: Member.Role
   private let mode: MembershipMode
   private var memory = MembershipMemory()
   /// Whether it has heard from a leader since its start.
   private var wasLed = false
+  private var hasRested = false
   /// The leader has answered for good while the node's log had this configuration, which may be an old one.
   private var settled: Raft.Configuration??
 
@@ -37,6 +41,12 @@ struct JoinState {
 
   /// - Parameter elapsed: since the first look.
   mutating func next(_ status: NodeStatus, elapsed: Duration) -> Step {
+    let step = step(status, elapsed: elapsed)
+    if step == .rest { hasRested = true }
+    return step
+  }
+
+  private mutating func step(_ status: NodeStatus, elapsed: Duration) -> Step {
     // Its port is not bound yet.
     guard !status.address.isEmpty else { return .look }
     memory.remember(status)
@@ -60,15 +70,20 @@ struct JoinState {
   /// A leader has said that the node is what it wants to be, or was removed. It asks again only once its members change.
   mutating func settle(_ status: NodeStatus) { settled = .some(status.configuration) }
 
-  /// Returns the RPC addresses of the nodes that may lead, or know who does.
+  /// Returns the addresses of the nodes that may lead, or know who does. Without gossip, a node asks only if it was told to join, and
+  /// only until it has joined, so that the role that an administrator gives it lasts.
   ///
-  /// - Parameter seen: the nodes that are alive in gossip. Their addresses are newer than those in the log.
-  static func contacts(seen: [JoinRequest], _ status: NodeStatus) -> [String] {
-    let gossiped = seen.filter { $0.clusterID != nil && $0.clusterID == status.clusterID ?? $0.clusterID }
-    let all =
-      gossiped.map { ($0.peer, $0.address) }.sorted { $0.1 < $1.1 }
-      + (status.configuration?.members.map { ($0.peer, $0.address) } ?? [])
+  /// - Parameters:
+  ///   - seen: the nodes that are alive in gossip. Their addresses are newer than those in the log.
+  ///   - given: the addresses to join.
+  func contacts(seen: [JoinRequest], given: [String], _ status: NodeStatus, elapsed: Duration) -> [String] {
+    let gossiped = seen.filter {
+      $0.peer != status.peer && $0.clusterID != nil && $0.clusterID == status.clusterID ?? $0.clusterID
+    }
+    let given = hasRested || elapsed < Self.headStart ? [] : given
+    guard !gossiped.isEmpty || !given.isEmpty else { return [] }
+    let members = status.configuration?.members.filter { $0.peer != status.peer } ?? []
     var known: Set<String> = []
-    return all.filter { $0.0 != status.peer && known.insert($0.1).inserted }.map(\.1)
+    return (gossiped.map(\.address).sorted() + given + members.map(\.address)).filter { known.insert($0).inserted }
   }
 }

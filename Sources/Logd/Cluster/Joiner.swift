@@ -22,8 +22,6 @@ struct Joiner: Service {
   private static let lookInterval = Duration.milliseconds(100)
   /// Between looks once it has nothing to ask for.
   private static let restInterval = Duration.seconds(1)
-  /// For gossip, which tells RPC addresses: an address to join may be one of gossip's, where nobody speaks gRPC.
-  private static let headStart = Duration.seconds(1)
   /// Nodes of a cluster that start together miss each other at first. From then on it is worth a warning.
   private static let quietPeriod = Duration.seconds(10)
   /// The minimum interval between log lines about joining, which often say the same in different words.
@@ -53,6 +51,10 @@ struct Joiner: Service {
     var reports = Reports(interval: Self.reportInterval)
     let start = ContinuousClock.now
     var isAsking = false
+    func contacts(_ status: NodeStatus) -> [NodeAddress] {
+      state.contacts(seen: seen(), given: addresses.map(\.description), status, elapsed: .now - start)
+        .compactMap { try? NodeAddress(parsing: $0) }
+    }
     while true {
       let status = try await status()
       let step = state.next(status, elapsed: .now - start)
@@ -65,7 +67,7 @@ struct Joiner: Service {
         try await Task.sleep(for: step == .rest ? Self.restInterval : Self.lookInterval)
         continue
       }
-      let seeds = seeds(status, elapsed: .now - start)
+      let seeds = contacts(status)
       if seeds != search?.seeds { search = seeds.isEmpty ? nil : LeaderSearch(seeds: seeds, backOff: Self.backOff) }
       guard var current = search else {
         try await Task.sleep(for: Self.lookInterval)
@@ -75,23 +77,10 @@ struct Joiner: Service {
       let pause = take(outcome, isEarly: .now - start < Self.quietPeriod, &state, &current, &reports)
       search = current
       isAsking = pause != nil
-      if let pause { try await wait(pause, status) } else { state.settle(status) }
-    }
-  }
-
-  private func seeds(_ status: NodeStatus, elapsed: Duration) -> [NodeAddress] {
-    let seen = seen()
-    let known = JoinState.contacts(seen: seen, status).compactMap { try? NodeAddress(parsing: $0) }
-    let isInGossip = seen.contains { $0.peer != status.peer && $0.clusterID != nil }
-    return isInGossip || elapsed < Self.headStart ? known : addresses + known.filter { !addresses.contains($0) }
-  }
-
-  /// A node that has long found no cluster pauses for seconds, but joins at once when gossip shows one.
-  private func wait(_ pause: Duration, _ status: NodeStatus) async throws {
-    let end = ContinuousClock.now + pause
-    let contacts = JoinState.contacts(seen: seen(), status)
-    while .now < end, JoinState.contacts(seen: seen(), status) == contacts {
-      try await Task.sleep(until: min(end, .now + Self.lookInterval))
+      if pause == nil { state.settle(status) }
+      // A node that has long found no cluster pauses for seconds, but joins at once when gossip shows one.
+      let end = ContinuousClock.now + (pause ?? .zero)
+      while .now < end, contacts(status) == seeds { try await Task.sleep(until: min(end, .now + Self.lookInterval)) }
     }
   }
 
