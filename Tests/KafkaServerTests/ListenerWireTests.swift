@@ -29,10 +29,9 @@ import Testing
 
   @Test func `A restarting member keeps the listeners in its tags until it tells others`() {
     let addresses = KafkaAddresses()
-    func hear(_ tags: [String: [String: String]]) {
-      addresses.hear(
-        tags.map { (Peer(id: NodeID($0.key), incarnation: LogIncarnation(high: 0, low: 1)), true, $0.value) })
-    }
+    func peer(_ name: String) -> Peer { Peer(id: NodeID(name), incarnation: LogIncarnation(high: 0, low: 1)) }
+    func hear(_ tags: [String: [String: String]]) { addresses.hear(tags.map { (peer($0.key), true, $0.value) }) }
+    addresses.expect([], connected: ["a", "old", "silent"].map(peer))
     for name in ["a", "old", "silent"] { addresses.note(.inGossip, of: name) }
     hear(["a": ["listeners": "plain=h:1"], "old": ["kafka": "h:2"], "silent": [:]])
     hear(["a": [:]])

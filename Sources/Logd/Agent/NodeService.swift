@@ -118,7 +118,7 @@ struct NodeService: Service {
         [board, configuration] in board.post(.gossip, HostPort("\($0)") ?? configuration.bindAddress)
       },
       ListenerSurvey(
-        control: replica, peers: peers, addresses: kafkaAddresses, security: configuration.clientSecurity,
+        control: replica, peers: peers, addresses: kafkaAddresses, calls: configuration.nodeCalls,
         logger: logger),
       forwarding,
       APIService(apis: ([rpc, http, kafka, registry] as [(any Service)?]).compactMap { $0.map(watchdog.watching) }),
@@ -214,7 +214,7 @@ struct NodeService: Service {
     Joiner(
       control: replica,
       addresses: try configuration.startJoinAddresses.map { try NodeAddress(parsing: $0.description) },
-      role: configuration.wantedRole, mode: configuration.membership, security: configuration.clientSecurity,
+      role: configuration.wantedRole, mode: configuration.membership, calls: configuration.nodeCalls,
       seen: { contact.seen },
       logger: logger)
   }
@@ -439,6 +439,11 @@ extension NodeConfiguration {
     guard let server = serverTLS, let peer = peerTLS else { return .plaintext }
     return .tls(
       TLSFiles(authorities: server.authorities, certificate: peer.certificate, privateKey: peer.key))
+  }
+
+  fileprivate var nodeCalls: NodeCalls {
+    let files = peerTLS.map { TLSFiles(authorities: $0.authorities, certificate: $0.certificate, privateKey: $0.key) }
+    return NodeCalls(asClient: clientSecurity, asNode: files.map(ClientSecurity.tls))
   }
 
   fileprivate var raft: Raft.Settings {

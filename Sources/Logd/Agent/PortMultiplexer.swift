@@ -9,6 +9,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Peers
+import ProgLogClient
 import RPCServer
 import Synchronization
 import Transport
@@ -135,9 +136,10 @@ struct PortMultiplexer: Sendable {
         guard let forwarding else { throw Refusal.unknownProtocol }
         try forwarding.accept(channel, lease)
       case (.plaintext, nil): try server.attach(to: channel, from: lease.client, admit: admission(by: lease))
-      case (.tls, let security?): try attach(channel, lease, security, to: server)
+      case (.tls, let security?), (.nodeCalls, let security?):
+        try attach(channel, lease, security, isOfNode: spoken.isOfNode, to: server)
       case (.plaintext, .some): throw Refusal.plaintext
-      case (.tls, nil): throw Refusal.unexpectedTLS
+      case (.tls, nil), (.nodeCalls, nil): throw Refusal.unexpectedTLS
       case (.http1, _):
         channel.writeAndFlush(Self.httpAnswer, promise: nil)
         throw Refusal.unknownProtocol
@@ -151,9 +153,9 @@ struct PortMultiplexer: Sendable {
   }
 
   private func attach(
-    _ channel: any Channel, _ lease: ConnectionLease, _ security: NodeSecurity, to server: RPCServer
+    _ channel: any Channel, _ lease: ConnectionLease, _ security: NodeSecurity, isOfNode: Bool, to server: RPCServer
   ) throws {
-    let certificate = try security.tls.secureClient(channel, lease: lease) {
+    let certificate = try security.tls.secureClient(channel, lease: lease, isNode: isOfNode) {
       server.retire(channel, within: $0.timeLeft)
     }
     // TLS keeps what arrives while it verifies a certificate, and passes it on in a task of its own. That may be hundreds of calls.
@@ -213,6 +215,8 @@ enum PortProtocol: Hashable, Sendable {
   case peer
   /// Another node, which passes on what its clients send.
   case forwarding
+  /// Another node, which calls the gRPC API with the certificates of nodes.
+  case nodeCalls
   /// TLS: the type of its first record, a handshake (RFC 8446 §5.1).
   case tls
   /// gRPC without TLS: HTTP/2's preface, or as much of it as there is. HTTP/2's handler sees to the rest.
@@ -234,6 +238,7 @@ enum PortProtocol: Hashable, Sendable {
     case nil: return nil
     case PeerConnection.protocolByte: self = .peer
     case ForwardingServer.protocolByte: self = .forwarding
+    case NodeCalls.protocolByte: self = .nodeCalls
     case Self.tlsHandshake: self = .tls
     default:
       if Self.preface.starts(with: bytes.prefix(Self.preface.count)) {
@@ -245,7 +250,7 @@ enum PortProtocol: Hashable, Sendable {
   }
 
   /// The first byte of these only names the protocol, and is not passed on.
-  var isOfNode: Bool { self == .peer || self == .forwarding }
+  var isOfNode: Bool { self == .peer || self == .forwarding || self == .nodeCalls }
 
   private static func isMethod(_ bytes: ByteBufferView) -> Bool {
     let word = bytes.prefix { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) }

@@ -139,7 +139,7 @@ struct RPCService: Service {
       control: replica, gate: broker.gate, queues: broker.queues, isManaged: configuration.membership == .managed,
       fingerprints: { [security] in security?.tls.fingerprints },
       moreSettings: { [mounted] in mounted.status.merging(listeners) { $1 } },
-      kafka: { [kafkaAddresses] in kafkaAddresses.own })
+      kafka: { [kafkaAddresses] in (kafkaAddresses.own, kafkaAddresses.silentNodes) })
     let health = HealthService(
       statuses: Dictionary(uniqueKeysWithValues: ([""] + Self.serviceNames).map { ($0, .serving) }))
     guard let descriptors = Base64.decode(FileDescriptors.base64) else {

@@ -33,7 +33,7 @@ struct Joiner: Service {
   /// What this node is to be.
   var role = Member.Role.voter
   var mode = MembershipMode.auto
-  var security = ClientSecurity.plaintext
+  var calls = NodeCalls()
   /// Returns the nodes that are alive in gossip.
   var seen: @Sendable () -> [JoinRequest] = { [] }
   let logger: Logger
@@ -96,7 +96,7 @@ struct Joiner: Service {
       clusterID: status.clusterID,
       wasMember: wasMember)
     do {
-      return .success(try await AdminClient(timeout: Self.callTimeout, security: security).join(question, at: address))
+      return .success(try await calls.call(timeout: Self.callTimeout) { try await $0.join(question, at: address) })
     } catch let error as AdminError {
       return .failure(error)
     }

@@ -35,19 +35,19 @@ final class ListenerSurvey: Service, Sendable {
   private let control: any ClusterControl
   private let peers: NIOLoopBound<PeerHub>
   private let addresses: KafkaAddresses
-  private let security: ClientSecurity
+  private let calls: NodeCalls
   private let logger: Logger
   private let checks = MemberChecks()
   private let contacts = Mutex<Set<Contact>>([])
 
   init(
-    control: any ClusterControl, peers: NIOLoopBound<PeerHub>, addresses: KafkaAddresses, security: ClientSecurity,
+    control: any ClusterControl, peers: NIOLoopBound<PeerHub>, addresses: KafkaAddresses, calls: NodeCalls,
     logger: Logger
   ) {
     self.control = control
     self.peers = peers
     self.addresses = addresses
-    self.security = security
+    self.calls = calls
     self.logger = logger
   }
 
@@ -74,7 +74,7 @@ final class ListenerSurvey: Service, Sendable {
         for contact in current where !earlier.contains(contact) { tasks.addTask { try await self.ask(contact) } }
         firstSeen = Dictionary(uniqueKeysWithValues: status.untried.map { ($0, firstSeen[$0] ?? .now) })
         let dialed = firstSeen.filter { .now - $0.value < Self.dialPatience }.keys
-        addresses.expect(members.map { _ in (current.map(\.peer) + dialed).map(\.id.name) })
+        addresses.expect(members.map { _ in current.map(\.peer) + dialed }, connected: current.map(\.peer))
       }
     }
   }
@@ -101,7 +101,7 @@ final class ListenerSurvey: Service, Sendable {
             "a member does not say where Kafka's clients reach it",
             metadata: [
               "member": "\(name)", "why": "\(error)",
-              "what_to_do": "let this node call the gRPC API at \(contact.address), with a certificate for that host",
+              "what_to_do": "let this node reach \(contact.address), or upgrade that member",
             ])
         }
       }
@@ -112,8 +112,8 @@ final class ListenerSurvey: Service, Sendable {
 
   /// Returns nil if the member has not opened its listeners yet.
   private func answer(of contact: Contact) async throws -> KafkaAddresses.Answer? {
-    let client = AdminClient(timeout: Self.callTimeout, security: security)
-    let report = try await client.status(of: NodeAddress(parsing: contact.address))
+    let address = try NodeAddress(parsing: contact.address)
+    let report = try await calls.call(timeout: Self.callTimeout) { try await $0.status(of: address) }
     guard report.identity == NodeIdentity(contact.peer) else {
       throw ProgLogError.protocolViolation("\(report.identity.name) answers at its address")
     }

@@ -32,12 +32,16 @@ package struct NodeTLS: Sendable {
 
   /// For one who calls the gRPC API.
   ///
-  /// - Parameter onEnding: gets the event in place of the pipeline, on any thread.
+  /// - Parameters:
+  ///   - isNode: whether both sides use the certificates of nodes.
+  ///   - onEnding: gets the event in place of the pipeline, on any thread.
   /// - Returns: who that is, once the handshake is through.
   package func secureClient(
-    _ channel: any Channel, lease: ConnectionLease, onEnding: @escaping @Sendable (ConnectionEnding) -> Void
+    _ channel: any Channel, lease: ConnectionLease, isNode: Bool,
+    onEnding: @escaping @Sendable (ConnectionEnding) -> Void
   ) throws -> () -> CertificateIdentity? {
-    try secure(
+    if isNode { return try secure(channel, peer.current, for: .node, port: .peer, lease: lease, onEnding: onEnding) }
+    return try secure(
       channel, server.current, for: takesTokens ? .guest : .client, port: .rpc, lease: lease, onEnding: onEnding)
   }
 

@@ -77,6 +77,29 @@ def test_only_a_node_with_its_certificate_changes_the_members_or_their_addresses
         assert lives(members) == before | {"node-2": moved}
 
 
+def test_nodes_join_and_learn_addresses_although_clients_have_another_authority(certificates, tmp_path):
+    clients = tmp_path / "clients"
+    run(LOGCTL, "certs", "init", "--dir", clients)
+    run(LOGCTL, "certs", "issue", "--dir", clients, "--name=front", "--profile=server", "--dns=front.test")
+    with Site(tmp_path) as site:
+        nodes = []
+        for number in range(2):
+            name = f"node-{number}"
+            start = f"--start-join-addrs={HOST}:{nodes[0].ports['gossip']}" if nodes else "--bootstrap"
+            listener = f"--kafka-listener=name=open,port=0,tls=false,login=none,advertise={longest_name('a', number)}:1"
+            tls = [*tls_flags(clients, "front", ["server-"]), *tls_flags(certificates, name, ["peer-"])]
+            # With the second address, the tags do not fit into gossip.
+            second = f"--kafka-advertise={longest_name('b', number)}:1"
+            nodes.append(Logd(LOGD, tmp_path, name, start, listener, second, SMALL_FILES, *tls))
+            site.callback(nodes[-1].kill)
+            nodes[-1].start()
+            nodes[-1].await_serving()
+        for node in nodes:
+            eventually("both vote", lambda node=node: count_voters(node) == 2)
+            (line,) = node.log_lines("serving Kafka's clients")
+            assert brokers(Client(int(line["open_port"]))) == {at: (longest_name("a", at), 1) for at in range(2)}
+
+
 def test_a_leader_with_managed_membership_adds_no_node_that_asks(tmp_path):
     with Site(tmp_path) as site:
         leader = Logd(LOGD, tmp_path, "a", "--bootstrap", "--membership=managed", SMALL_FILES)

@@ -40,19 +40,35 @@ import Testing
 
   @Test(
     arguments: [
-      ([], "gossip:1", nil), ([.failed], "gossip:1", nil), ([.advertises(advertisement(""))], "gossip:1", nil),
+      ([], "gossip:1", nil), ([.failed], "gossip:1", "gossip:1"), ([.failed], nil, nil),
+      ([.advertises(advertisement(""))], "gossip:1", nil),
       ([.advertises(advertisement("own:2"))], "gossip:1", "own:2"),
       ([.advertises(advertisement("own:2")), .failed], "gossip:1", "own:2"),
       ([.inGossip, .advertises(advertisement("own:2"))], "gossip:1", "own:2"),
       ([.inGossip], "gossip:1", "gossip:1"), ([.inGossip], nil, nil),
     ] as [([KafkaAddresses.Answer], String?, String?)])
-  func `A member is listed where it has said that it is, and gossip counts only if it refers to that`(
+  func `A member is listed where it has said that it is, and gossip counts only if it cannot say so`(
     answers: [KafkaAddresses.Answer], gossiped: String?, listed: String?
   ) {
     let addresses = KafkaAddresses()
+    addresses.expect([], connected: [Self.peers[1]])
     for answer in answers { addresses.note(answer, of: "log-1") }
     if let gossiped { addresses.hear([(Self.peers[1], true, ["kafka": gossiped])]) }
     #expect(brokers(addresses) == ["front:1", listed].compactMap(\.self))
+  }
+
+  @Test
+  func `Gossip counts only for the incarnation that is connected, and no address is guessed for one that is silent`() {
+    let addresses = KafkaAddresses()
+    let stranger = Peer(id: NodeID("log-1"), incarnation: LogIncarnation(high: 0, low: 2))
+    addresses.note(.failed, of: "log-1")
+    addresses.expect([], connected: [Self.peers[1]])
+    addresses.hear([(stranger, true, ["kafka": "stranger:1"])])
+    #expect(brokers(addresses, own: "log-0.svc:1") == ["log-0.svc:1", "log-2.svc:1"])
+    addresses.hear([(Self.peers[1], true, ["kafka": "own:1"])])
+    addresses.expect([], connected: [])
+    addresses.hear([(Self.peers[1], true, ["kafka": "stranger:1"])])
+    #expect(brokers(addresses) == ["front:1", "own:1"])
   }
 
   @Test func `Only members with an address are brokers`() {
@@ -140,13 +156,14 @@ import Testing
 
   @Test func `Clients wait until each member that can be asked has answered or failed`() {
     let addresses = KafkaAddresses(isLearning: true)
-    addresses.expect(nil)
+    addresses.expect(nil, connected: [])
     #expect(addresses.isLearning)
     addresses.note(.advertises(Self.advertisement("h:1")), of: "log-1")
-    addresses.expect(["log-1", "log-2"])
+    let others = Array(Self.peers.dropFirst())
+    addresses.expect(others, connected: others)
     #expect(addresses.isLearning)
     addresses.note(.failed, of: "log-2")
-    addresses.expect(["log-1", "log-2"])
+    addresses.expect(others, connected: others)
     #expect(!addresses.isLearning && addresses.silentNodes == ["log-2"])
   }
 
@@ -154,7 +171,7 @@ import Testing
   func `For a member that refers to gossip, they wait until that has answered or was asked in vain`(answers: Bool) {
     let addresses = KafkaAddresses(isLearning: true)
     addresses.note(.inGossip, of: "log-1")
-    addresses.expect(["log-1"])
+    addresses.expect([Self.peers[1]], connected: [Self.peers[1]])
     addresses.hear([(Self.peers[0], true, [:])])
     #expect(addresses.isLearning)
     if answers { addresses.hear([(Self.peers[1], true, ["kafka": "h:1"])]) } else { addresses.noteGossipWasAsked() }

@@ -1,6 +1,7 @@
 import Basics
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
+import NIOCore
 import ProgLogAPI
 
 /// Asks nodes about their cluster, and asks for changes of it.
@@ -30,6 +31,8 @@ package struct AdminClient: Sendable {
   /// Whether a change waits for its timeout on a silent connection. Nodes and the operator would rather look again soon.
   var changesOutlastPauses = false
   var addressee: Addressee?
+  /// See ``NodeCalls``. It does not apply to ``connections``.
+  var firstByte: UInt8?
 
   package init(
     timeout: Duration, connectionTimeout: Duration = AdminClient.defaultConnectionTimeout,
@@ -219,7 +222,11 @@ package struct AdminClient: Sendable {
       } else {
         var config = HTTP2ClientTransport.Posix.Config.defaults
         let isAwaited = changes && self.changesOutlastPauses
-        config.channelDebuggingCallbacks.onCreateTCPConnection = { $0.closeWhenSilent(.grpc) { isAwaited } }
+        config.channelDebuggingCallbacks.onCreateTCPConnection = { [firstByte] channel in
+          let watched = channel.closeWhenSilent(.grpc) { isAwaited }
+          guard let firstByte else { return watched }
+          return watched.flatMap { channel.pipeline.addHandler(FirstByteWriter(firstByte), position: .first) }
+        }
         let transport = try self.security.transport(
           to: address, serverName: nil, material: try self.security.material(), config: config,
           closesWhenSilent: false)

@@ -64,6 +64,7 @@ package struct ClusterProblems {
     }
     problems += self.ofEachNode(.archive) { $0.remote?.problem }
     problems += self.ofEachNode(.other) { $0.clockProblem }
+    problems += self.ofEachNode(.transition) { $0.kafka?.problem }
     let settings = SettingDifferences(members: self.members, reports: self.reports)
     let listeners = ListenerReports(members: self.members, reports: self.reports)
     return problems + (settings.list + listeners.gaps).map { ClusterProblem(.transition, $0) }

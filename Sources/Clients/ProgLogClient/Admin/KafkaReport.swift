@@ -7,10 +7,19 @@ package struct KafkaReport: Sendable, Hashable {
   /// `HOST:PORT` by the name of the listener.
   package var listeners: [String: String]
   package var rack: String?
+  package var unknownMembers: [String]
+
+  var problem: String? {
+    guard !self.listeners.isEmpty, !self.unknownMembers.isEmpty else { return nil }
+    return
+      "it cannot tell Kafka's clients where they reach \(self.unknownMembers.joined(separator: ", ")): its log says why"
+  }
 }
 
 extension KafkaReport {
   init(_ status: Proglog_Admin_V1_KafkaStatus) {
-    self.init(isStarting: status.isStarting, listeners: status.listeners, rack: status.rack.isEmpty ? nil : status.rack)
+    self.init(
+      isStarting: status.isStarting, listeners: status.listeners, rack: status.rack.isEmpty ? nil : status.rack,
+      unknownMembers: status.unknownMembers)
   }
 }

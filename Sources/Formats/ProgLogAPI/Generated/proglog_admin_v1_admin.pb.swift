@@ -483,6 +483,9 @@ package nonisolated struct Proglog_Admin_V1_KafkaStatus: Sendable {
 
   package var rack: String = String()
 
+  /// The connected members whose addresses this node could not learn, and so does not tell its clients.
+  package var unknownMembers: [String] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1886,7 +1889,7 @@ nonisolated extension Proglog_Admin_V1_GetStatusResponse: SwiftProtobuf.Message,
 
 nonisolated extension Proglog_Admin_V1_KafkaStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KafkaStatus"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_starting\0\u{1}listeners\0\u{1}rack\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_starting\0\u{1}listeners\0\u{1}rack\0\u{3}unknown_members\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1897,6 +1900,7 @@ nonisolated extension Proglog_Admin_V1_KafkaStatus: SwiftProtobuf.Message, Swift
       case 1: try { try decoder.decodeSingularBoolField(value: &self.isStarting) }()
       case 2: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.listeners) }()
       case 3: try { try decoder.decodeSingularStringField(value: &self.rack) }()
+      case 4: try { try decoder.decodeRepeatedStringField(value: &self.unknownMembers) }()
       default: break
       }
     }
@@ -1912,6 +1916,9 @@ nonisolated extension Proglog_Admin_V1_KafkaStatus: SwiftProtobuf.Message, Swift
     if !self.rack.isEmpty {
       try visitor.visitSingularStringField(value: self.rack, fieldNumber: 3)
     }
+    if !self.unknownMembers.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.unknownMembers, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1919,6 +1926,7 @@ nonisolated extension Proglog_Admin_V1_KafkaStatus: SwiftProtobuf.Message, Swift
     if lhs.isStarting != rhs.isStarting {return false}
     if lhs.listeners != rhs.listeners {return false}
     if lhs.rack != rhs.rack {return false}
+    if lhs.unknownMembers != rhs.unknownMembers {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

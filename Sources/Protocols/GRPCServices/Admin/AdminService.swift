@@ -13,12 +13,15 @@ package import Transport
 
 /// `proglog.admin.v1.Admin`, served on the event loop of the replica.
 package struct AdminService: Sendable {
+  /// This node's addresses, which are nil until its listeners are open, and the members whose addresses it lacks.
+  package typealias KafkaStatus = (own: KafkaAdvertisement?, unknownMembers: [String])
+
   package static let name = "proglog.admin.v1.Admin"
 
   private let control: any ClusterControl
   private let fingerprints: @Sendable () -> NodeFingerprints?
   private let moreSettings: @Sendable () -> [String: String]
-  private let kafka: @Sendable () -> KafkaAdvertisement?
+  private let kafka: @Sendable () -> KafkaStatus
   private let isManaged: Bool
   private let gate: Gate
   private let queues: Queues?
@@ -27,12 +30,11 @@ package struct AdminService: Sendable {
   ///   - isManaged: whether only an administrator adds and promotes members.
   ///   - fingerprints: of the certificates in use; nil for a node without TLS.
   ///   - moreSettings: further settings of the status, such as the versions of reloaded files.
-  ///   - kafka: nil until the listeners are open.
   package init(
     control: any ClusterControl, gate: Gate, queues: Queues? = nil, isManaged: Bool = false,
     fingerprints: @escaping @Sendable () -> NodeFingerprints?,
     moreSettings: @escaping @Sendable () -> [String: String] = { [:] },
-    kafka: @escaping @Sendable () -> KafkaAdvertisement? = { nil }
+    kafka: @escaping @Sendable () -> KafkaStatus = { (nil, []) }
   ) {
     self.kafka = kafka
     self.isManaged = isManaged
@@ -63,7 +65,8 @@ package struct AdminService: Sendable {
     response.settings.merge(moreSettings()) { $1 }
     if let recovery = control.recoveryStatus { response.recovery = .init(recovery) }
     response.queueProblems = queues?.problems ?? []
-    let advertisement = kafka()
+    let (advertisement, unknownMembers) = kafka()
+    response.kafka.unknownMembers = unknownMembers
     response.kafka.isStarting = advertisement == nil
     response.kafka.listeners = advertisement?.listeners.mapValues(\.description) ?? [:]
     response.kafka.rack = advertisement?.rack ?? ""

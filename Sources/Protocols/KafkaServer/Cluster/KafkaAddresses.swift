@@ -15,6 +15,7 @@ package final class KafkaAddresses: Sendable {
     case advertises(KafkaAdvertisement)
     /// Release 0.6.0 tells its addresses only in gossip.
     case inGossip
+    /// Gossip counts then too, because that release cannot be asked if the certificates for clients do not suit nodes.
     case failed
   }
 
@@ -24,6 +25,8 @@ package final class KafkaAddresses: Sendable {
     /// These two are keyed by the members' names.
     var answers: [String: Answer] = [:]
     var gossiped: [String: KafkaAdvertisement] = [:]
+    var heard: [Peer: KafkaAdvertisement] = [:]
+    var connected: [Peer] = []
     var failed: Set<Peer> = []
     var awaitsAnswers: Bool
     var awaitsGossip: Bool
@@ -32,13 +35,17 @@ package final class KafkaAddresses: Sendable {
       answers.reduce(into: [:]) { others, entry in
         switch entry.value {
         case .advertises(let advertisement): others[entry.key] = advertisement
-        case .inGossip: others[entry.key] = gossiped[entry.key]
-        case .failed: break
+        case .inGossip, .failed: others[entry.key] = gossiped[entry.key]
         }
       }
     }
 
     var lacksGossip: Bool { awaitsGossip && answers.contains { $0.value == .inGossip && gossiped[$0.key] == nil } }
+
+    /// Tags count only while the member, in that very incarnation, is connected, and so can refute those of a stranger.
+    mutating func adoptGossip() {
+      for peer in connected { gossiped[peer.id.name] = heard[peer] ?? gossiped[peer.id.name] }
+    }
   }
 
   private let state: Mutex<State>
@@ -78,17 +85,24 @@ package final class KafkaAddresses: Sendable {
     }
   }
 
-  /// - Parameter members: those whose answers are worth a wait. It is nil while the members are not known.
-  package func expect(_ members: [String]?) {
-    state.withLock { state in state.awaitsAnswers = members?.contains { state.answers[$0] == nil } ?? true }
+  /// - Parameters:
+  ///   - members: those whose answers are worth a wait. It is nil while the members are not known.
+  ///   - connected: those that have passed the handshake between nodes.
+  package func expect(_ members: [Peer]?, connected: [Peer]) {
+    state.withLock { state in
+      state.awaitsAnswers = members?.contains { state.answers[$0.id.name] == nil } ?? true
+      state.connected = connected
+      state.adoptGossip()
+    }
   }
 
   /// Takes in the nodes that gossip lists.
   package func hear(_ nodes: [(peer: Peer, isAlive: Bool, tags: [String: String])]) {
     let alive = nodes.filter(\.isAlive)
-    let found = alive.compactMap { node in ListenerTags.advertisement(in: node.tags).map { (node.peer.id.name, $0) } }
+    let found = alive.compactMap { node in ListenerTags.advertisement(in: node.tags).map { (node.peer, $0) } }
     state.withLock { state in
-      state.gossiped = state.gossiped.filter { state.answers[$0.key] == .inGossip }.merging(found) { $1 }
+      state.heard = Dictionary(found) { first, _ in first }
+      state.adoptGossip()
       // One member's answer tells of all.
       if alive.count > 1 { state.awaitsGossip = false }
       state.failed = Set(nodes.filter { !$0.isAlive }.map(\.peer))
@@ -98,8 +112,12 @@ package final class KafkaAddresses: Sendable {
   /// The node has asked all whom it knows, and ``hear(_:)`` has had their answers.
   package func noteGossipWasAsked() { state.withLock { $0.awaitsGossip = false } }
 
-  /// The nodes that were asked and have never answered.
-  var silentNodes: Set<String> { state.withLock { Set($0.answers.filter { $0.value == .failed }.keys) } }
+  /// The connected members whose addresses are not known although they were asked.
+  package var silentNodes: [String] {
+    state.withLock { state in
+      state.connected.map(\.id.name).filter { state.answers[$0] == .failed && state.gossiped[$0] == nil }
+    }
+  }
 
   /// Returns the nodes that have told their listeners, and have none of this name. No node tells `external`.
   func nodes(lacking listener: String) -> Set<String> {
@@ -131,7 +149,8 @@ package final class KafkaAddresses: Sendable {
     let lacking = nodes(lacking: listener.name)
     let listed = listener.addressBook?.contents.members.filter { !lacking.contains($0.key) }
     let told = told(on: listener.name, own: own)
-    let addresses = listed?.compactMapValues { HostPort($0) } ?? Self.completing(told, status, lacking: lacking)
+    let addresses =
+      listed?.compactMapValues { HostPort($0) } ?? Self.completing(told, status, without: lacking.union(silentNodes))
     let racks = advertisements(own: own).compactMapValues(\.rack)
       .merging(listedRacks()) { advertised, listed in advertised.isEmpty ? listed : advertised }
     let cluster = KafkaCluster(status, addresses: addresses, racks: racks, failed: Set(down?.map(\.id.name) ?? []))
@@ -141,7 +160,7 @@ package final class KafkaAddresses: Sendable {
   /// Adds the members that this node has not heard since its start, because librdkafka must be told of brokers that are down.
   /// It does so only where their addresses follow from the log: all have hosts of their own, and the others advertise one port there.
   private static func completing(
-    _ told: [String: HostPort], _ status: NodeStatus, lacking: Set<String>
+    _ told: [String: HostPort], _ status: NodeStatus, without omitted: Set<String>
   ) -> [String: HostPort] {
     guard let port = told[status.peer.id.name]?.port, let members = status.configuration?.members else { return told }
     var usual: [String: HostPort] = [:]
@@ -149,6 +168,6 @@ package final class KafkaAddresses: Sendable {
       usual[member.peer.id.name] = HostPort(member.address).map { HostPort(host: $0.host, port: port) }
     }
     let isUsual = Set(usual.values).count == members.count && usual.allSatisfy { told[$0.key] ?? $0.value == $0.value }
-    return isUsual ? usual.filter { !lacking.contains($0.key) } : told
+    return isUsual ? usual.filter { !omitted.contains($0.key) } : told
   }
 }

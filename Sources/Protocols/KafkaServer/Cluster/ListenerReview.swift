@@ -51,11 +51,11 @@ final class ListenerReview {
       )
     }
     guard case .own = listener.settings.addresses else { return nil }
-    let silent = members.filter(addresses.silentNodes.contains)
+    let silent = addresses.silentNodes
     guard silent.isEmpty else {
       return (
         "its addresses on \(silent.joined(separator: ", ")) are not known",
-        "let this node call the gRPC API of those members"
+        "see why in the line \"a member does not say where Kafka's clients reach it\""
       )
     }
     let told = addresses.told(on: listener.name, own: broker.cluster.nodeStatus.peer.id.name)
