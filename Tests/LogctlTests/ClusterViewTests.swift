@@ -249,7 +249,8 @@ struct ClusterViewTests {
         "b lags: it lacks 1025 entries of the log",
         "b has no room: its disk is full, or refuses to be written",
         "c gets no entries: the leader looks for where to begin",
-        "d at d:8400 has another data directory than the member had: it joins anew when it has --start-join-addrs; "
+        "d at d:8400 has another data directory than the member had: it joins anew when it has --start-join-addrs "
+          + "and the leader's release; "
           + "else remove d and add it again",
         "at e:8400, where e is to be, is z",
         "f says that it is reached at f.example.com:8400, and the members look for it at f:8400",

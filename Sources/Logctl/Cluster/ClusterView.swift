@@ -115,7 +115,7 @@ struct ClusterView {
     case .success(let other) where other.identity.name == name:
       return
         "\(name) at \(member.address) has another data directory than the member had: it joins anew when it "
-        + "has --start-join-addrs; else remove \(name) and add it again"
+        + "has --start-join-addrs and the leader's release; else remove \(name) and add it again"
     case .success(let other):
       return "at \(member.address), where \(name) is to be, is \(other.identity.name)"
     }
