@@ -92,7 +92,6 @@ class Readers(unittest.TestCase):
             call("ann", API + "Queues/DeleteQueue", name="jobs"),
             call("ann", API + "Queues/RemoveTopics", name="jobs", topics=["jobs"]),
             call("ann", API + "Queues/ResetQueue", name="jobs", starts=[dict(topic="jobs", offset=100)]),
-            call("ann", API + "Queues/ResetQueue", name="of-kafka", starts=[dict(topic="jobs", offset=100)]),
             call("ann", API + "Queues/AlterGroupSettings", group="jobs", reset_settings=[DEAD_LETTERS]),
             call("ann", API + "Queues/CreateQueue", name="jobs", topics=["jobs"], reset_settings=[DEAD_LETTERS]),
             call("ann", API + "Queues/CreateQueue", name="jobs", topics=["jobs", "orders"]),
@@ -106,6 +105,7 @@ class Readers(unittest.TestCase):
         answers = [
             ask("DeleteGroups", 2, groups_names=["billing"]).results[0],
             ask("OffsetDelete", 0, group_id="billing", name="orders"),
+            ask("AlterShareGroupOffsets", 0, group_id="without-fixed-topics", topic_name="jobs"),
             ask("IncrementalAlterConfigs", 1, resource_type=GROUP, resource_name="jobs", configs=[]).responses[0],
         ]
         self.assertEqual([answer.error_code for answer in answers], [GROUP_DENIED] * len(answers))
