@@ -172,10 +172,10 @@ import Testing
     }
   }
 
-  @Test func `A group is listed only to a caller that may consume in it`() async throws {
+  @Test func `A group is listed only to a caller that may consume in it or administer it`() async throws {
     try await withNode { node in
       #expect(try await node.commit(1) == [:])
-      for (caller, names) in [(node.ann, ["billing"]), (node.bob, [])] {
+      for (caller, names) in [(node.ann, ["billing"]), (node.bob, ["billing"]), (Self.eve, [])] {
         let listed = try await node.listedNames(as: caller)
         #expect(listed == names)
       }
