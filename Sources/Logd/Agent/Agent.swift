@@ -78,7 +78,7 @@ struct Agent {
     let isMonitored = configuration.serverTLS != nil || !configuration.bindAddress.isLoopback
     let ops = HTTPListener(
       responder: router.buildResponder(), hosts: hosts, checksOnlyBrowsers: isMonitored,
-      forbidden: { OpsAPI.text(.forbidden, $0) }, keeper: keeper, port: .ops,
+      forbidden: OpsAPI.forbidden, keeper: keeper, port: .ops,
       address: HostPort(host: configuration.bindAddress.host, port: configuration.opsPort),
       what: "ops endpoints", setting: .opsPort, shutdownTimeout: .seconds(1), logger: logger
     ) { board.post(.ops, $0) }

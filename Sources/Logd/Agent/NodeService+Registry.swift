@@ -37,7 +37,7 @@ extension NodeService {
     try await loop.submit { forwarding.server.value.services[.registry] = forwarded.serve }.get()
     guard let port = configuration.registryPort ?? configuration.developmentRegistryPort else { return nil }
     return HTTPListener(
-      responder: responder, tls: security?.tls, hosts: hosts, forbidden: { RegistryAPI.failure(.forbidden, $0) },
+      responder: responder, tls: security?.tls, hosts: hosts, forbidden: RegistryAPI.forbidden,
       takesPasswords: true, isOptional: configuration.registryPort == nil, keeper: keeper, port: .http,
       address: HostPort(host: configuration.bindAddress.host, port: port), what: "schema registry",
       setting: .registryPort, shutdownTimeout: configuration.shutdownTimeout, logger: logger

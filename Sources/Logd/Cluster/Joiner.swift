@@ -30,7 +30,7 @@ struct Joiner: Service {
   let control: any ClusterControl
   /// The addresses to join, of gossip or RPC. This node's own may be among them.
   let addresses: [NodeAddress]
-  /// What this node is to be.
+  /// The role that this node is to have.
   var role = Member.Role.voter
   var mode = MembershipMode.auto
   var calls = NodeCalls()

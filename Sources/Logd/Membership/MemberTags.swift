@@ -19,7 +19,7 @@ struct MemberTags: Hashable, Sendable {
     static let member = "member"
   }
 
-  /// What the node asks the leader for. A leader of release 0.6.0 reads it from the tags.
+  /// The node's request to the leader. A leader of release 0.6.0 reads it from the tags.
   var request: JoinRequest
 
   init(_ request: JoinRequest) { self.request = request }

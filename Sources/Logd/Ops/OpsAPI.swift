@@ -35,7 +35,9 @@ struct OpsAPI {
     }
   }
 
-  static func text(_ status: HTTPResponse.Status, _ line: String) -> Response {
+  static func forbidden(_ line: String) -> Response { text(.forbidden, line) }
+
+  private static func text(_ status: HTTPResponse.Status, _ line: String) -> Response {
     Response(
       status: status, headers: [.contentType: "text/plain; charset=utf-8"],
       body: ResponseBody(byteBuffer: ByteBuffer(string: "\(line)\n")))

@@ -2,7 +2,7 @@ package import Authorization
 package import Broker
 import Forwarding
 import FoundationEssentials
-package import HTTPTypes
+import HTTPTypes
 package import Hummingbird
 package import NIOCore
 import RegistryCore
@@ -94,7 +94,9 @@ package struct RegistryAPI: RouterMiddleware {
     }
   }
 
-  package static func failure(_ status: HTTPResponse.Status, _ text: String) -> Response {
+  package static func forbidden(_ text: String) -> Response { failure(.forbidden, text) }
+
+  private static func failure(_ status: HTTPResponse.Status, _ text: String) -> Response {
     var response = response(RegistryAnswer(RegistryRefusal(.init(status.code), text)))
     if status == .unauthorized { response.headers[.wwwAuthenticate] = #"Basic realm="schemas""# }
     return response

@@ -7,7 +7,7 @@ package import FoundationEssentials
 package import Foundation
 #endif
 
-/// What can end the validity of a verified chain: the time, and the removal of its authority from the bundle.
+/// The two things that can end the validity of a verified chain: the time, and the removal of its authority from the bundle.
 package struct ChainValidity: Sendable {
   /// The earliest end among its certificates.
   package let end: Date
