@@ -240,12 +240,12 @@ package struct AdminClient: Sendable {
         group.addTask { try await call() }
         group.addTask {
           try await Task.sleep(for: connectionTimeout)
-          if tracker.wasOpened { return nil }
+          guard tracker.giveUp() else { return nil }
           throw RPCError(code: .unavailable, message: "no connection within \(connectionTimeout)")
         }
         if let bypass = self.bypass, bypass.address == address {
           group.addTask {
-            guard let leader = await self.successor(bypass, unlessOpened: tracker) else { return nil }
+            guard let leader = await self.successor(bypass, unlessOpened: tracker), tracker.giveUp() else { return nil }
             throw Bypassed(leader: leader)
           }
         }
@@ -258,8 +258,7 @@ package struct AdminClient: Sendable {
     } catch {
       if let shared { self.connections?.discard(shared) }
       if Task.isCancelled { throw CancellationError() }
-      // The call has ended by now. If it got its connection at the last moment, the outcome of a change is unknown.
-      if let bypassed = error as? Bypassed, !tracker.wasOpened {
+      if let bypassed = error as? Bypassed {
         throw AdminError.notLeader(address: address.description, leader: bypassed.leader)
       }
       // The node of another cluster may refuse this caller before it says which cluster it is in.

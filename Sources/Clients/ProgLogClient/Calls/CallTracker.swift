@@ -10,7 +10,7 @@ final class CallTracker: Sendable {
 
   /// Whether a member may pass the call on to the leader.
   let allowsForwarding: Bool
-  private let openedOn = Mutex<String?>(nil)
+  private let state = Mutex<(socket: String?, isGivenUp: Bool)>((nil, false))
   private let isRunning = Atomic(false)
   private let span: CallSpan?
 
@@ -21,8 +21,24 @@ final class CallTracker: Sendable {
   }
 
   /// The socket that the latest call got its stream on.
-  var socket: String? { self.openedOn.withLock { $0 } }
+  var socket: String? { self.state.withLock { $0.socket } }
   var wasOpened: Bool { self.socket != nil }
+
+  /// Keeps the call from ever being sent, so that its outcome is known. Returns false if it already has a stream.
+  func giveUp() -> Bool {
+    self.state.withLock { state in
+      state.isGivenUp = state.socket == nil
+      return state.isGivenUp
+    }
+  }
+
+  /// Notes the stream of the call. Returns false if the call was given up, and must not use it.
+  func open(on socket: String) -> Bool {
+    self.state.withLock { state in
+      if !state.isGivenUp { state.socket = socket }
+      return !state.isGivenUp
+    }
+  }
 
   /// A cancelled call that waits for its connection ends far sooner, unless it is stuck.
   private static let cancellationTime = Duration.milliseconds(250)
@@ -59,7 +75,9 @@ final class CallTracker: Sendable {
         @concurrent (StreamingClientRequest<Input>, ClientContext) async throws -> StreamingClientResponse<Output>
     ) async throws -> StreamingClientResponse<Output> {
       guard let tracker = CallTracker.current else { return try await next(request, context) }
-      tracker.openedOn.withLock { $0 = context.socket }
+      guard tracker.open(on: context.socket) else {
+        throw RPCError(code: .unavailable, message: "the connection came too late")
+      }
       guard let span = tracker.span else { return try await next(request, context) }
       var request = request
       span.began(context.descriptor, &request.metadata)
