@@ -34,7 +34,8 @@ struct ExternalAccessTests {
       "replicas": 3, "versionDelay": "0s", "access": ["type": "NodePort"], "service": ["type": "NodePort"],
       "kafka": ["external": external], "leader": ["preferredZone": "b"],
     ])
-    try await log.converges()
+    try await log.hasCondition("Progressing", reason: "Blocked", within: .seconds(300))
+    try await log.hasCondition("Ready", reason: "ExternalCertificateInvalid")
     let message = try await log.hasCondition("Degraded", reason: "ExternalCertificateInvalid")
     #expect(message.contains("it does not exist") && message.contains("no server is in zone b"), "\(message)")
     let pods = try await log.pods()

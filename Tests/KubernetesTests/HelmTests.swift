@@ -108,7 +108,7 @@ struct HelmTests {
       let log = try ProgLogResource(namespace: namespace, name: release.name)
       let values = [
         "replicas=1", "access.type=ClusterIP", "resources.requests.cpu=30m", "users[0].name=no", "tests.image=\(image)",
-        "networkPolicy.clients[0].podSelector.matchLabels.app=other",
+        "networkPolicy.clients[0].podSelector.matchLabels.app=other", "rolloutSettlingTime=1s",
       ]
       for round in ["first", "second"] {
         try await release.upgrade(values + ["podAnnotations.round=\(round)"], "--wait")

@@ -26,6 +26,7 @@ struct InterfaceTests {
       says: ["spec.access.overrides", "rpcNodePort", "30000"]),
     WrongSpec(
       spec: #"{"access": {"loadBalancerSourceRanges": ["everybody"]}}"#, says: ["spec.access.loadBalancerSourceRanges"]),
+    WrongSpec(spec: #"{"settings": {"merge-rat": "1Mi"}}"#, says: ["spec.settings.merge-rat"]),
     WrongSpec(spec: #"{"logLevel": "loud"}"#, says: ["spec.logLevel"]),
     WrongSpec(spec: #"{"log": {"retentionAge": "a week"}}"#, says: ["spec.log.retentionAge"]),
     WrongSpec(

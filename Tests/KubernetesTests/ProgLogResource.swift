@@ -21,6 +21,7 @@ struct ProgLogResource {
     // Without a request a server gets next to no processor time while the other tests keep the node busy.
     let defaults: [String: Any] = [
       "replicas": 1, "users": [["name": Self.user]], "resources": ["requests": ["cpu": "30m"]],
+      "rolloutSettlingTime": "1s",
     ]
     let object: [String: Any] = [
       "apiVersion": "proglog.io/v1alpha1", "kind": "ProgLog", "metadata": ["name": name, "namespace": namespace],

@@ -297,6 +297,7 @@ struct TransitionTests {
   private static let unusedPermissions: [AuditLog.Permission: String] = [
     .init(group: "", resource: "persistentvolumes", verb: "get"): "a server that has to leave its node; see Tests/Kind",
     .init(group: "", resource: "persistentvolumes", verb: "patch"): "a server that is replaced; see Tests/Kind",
+    .init(group: "", resource: "events", verb: "list"): "a pod that its kubelet cannot start; see Tests/Kind",
     .init(group: "proglog.io", resource: "proglogs/finalizers", verb: "update"):
       "owner references that block deletion; only a cluster with OwnerReferencesPermissionEnforcement asks for it",
     .init(group: "coordination.k8s.io", resource: "leases", verb: "create"):

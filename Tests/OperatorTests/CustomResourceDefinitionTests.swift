@@ -83,7 +83,8 @@ import Yams
     "service.loadBalancerSourceRanges": ["2001:db8::/32"], "service.loadBalancerClass": "internal",
     "tls.mode": "Disabled", "tls.leafLifetime": "24h", "tls.trustGracePeriod": "1h30m", "tls.secretPrefix": "log",
     "tls.issuerRef.name": "other", "tls.issuerRef.kind": "ClusterIssuer", "tls.issuerRef.group": "example.com",
-    "replaceAfter": "15m", "rolloutDeadline": "20m", "readers": 2, "access.allocateLoadBalancerNodePorts": false,
+    "replaceAfter": "15m", "rolloutDeadline": "20m", "rolloutSettlingTime": "5m", "readers": 2,
+    "access.allocateLoadBalancerNodePorts": false,
     "service.allocateLoadBalancerNodePorts": false, "exposeWithoutTLS": true,
     "readerPods.resources.requests": ["cpu": 1], "readerPods.resources.limits": ["memory": "1Gi"],
     "readerPods.nodeSelector": ["zone": "b"], "readerPods.affinity": ["nodeAffinity": [:]],
@@ -229,8 +230,6 @@ import Yams
         let map = { JSONValue.object(Dictionary(uniqueKeysWithValues: (0..<$0).map { ("k\($0)", "1") })) }
         _ = try decode(path, map(most))
         #expect(throws: InvalidSpec.self, "spec.\(path)") { try decode(path, map(most + 1)) }
-        // A schema cannot bound a value that may also be a number or a boolean.
-        if path == "settings" { continue }
         let longest = try #require(leaf[path: "additionalProperties", "maxLength"]?.integer.map(Int.init))
         #expect(throws: InvalidSpec.self, "spec.\(path)") {
           try decode(path, ["k": .string(String(repeating: "1", count: longest + 1))])
@@ -320,7 +319,8 @@ import Yams
   }
 
   @Test(arguments: [
-    ("replaceAfter", "366d"), ("replaceAfter", "9999ms"), ("tls.trustGracePeriod", "2d"), ("archive.interval", "1d"),
+    ("rolloutSettlingTime", "2d"), ("replaceAfter", "366d"), ("replaceAfter", "9999ms"), ("tls.trustGracePeriod", "2d"),
+    ("archive.interval", "1d"),
     ("archive.interval", "0s"), ("archive.retention", "0d"), ("log.offsetsRetention", "500ms"),
     ("log.eraseWithin", "5ms"),
   ])
@@ -424,7 +424,7 @@ import Yams
   @Test("every rule says what is wrong")
   func rules() {
     let rules = everything(schema).flatMap { $0["x-kubernetes-validations"]?.array ?? [] }
-    #expect(rules.count == 28)
+    #expect(rules.count == 29)
     for rule in rules {
       #expect((rule["message"]?.string?.count ?? 0) > 10)
       // The operator decides which transitions are allowed: it can carry out more than a rule can express.
@@ -468,7 +468,8 @@ import Yams
     if let entry = schema["items"], entry["properties"] != nil {
       return leaves(entry, at: "\(path)[]").merging([path: schema]) { $1 }
     }
-    guard let properties = schema["properties"]?.object else { return [path: schema] }
+    // `ServerSettingsTests` has the settings.
+    guard let properties = schema["properties"]?.object, path != "settings" else { return [path: schema] }
     return properties.reduce(into: [:]) { result, property in
       let path = path.isEmpty ? property.key : "\(path).\(property.key)"
       result.merge(leaves(property.value, at: path)) { $1 }

@@ -98,10 +98,7 @@ import Testing
   func staleCache() async throws {
     try await settle(replicas: 1)
     cluster.apply(spec: ["logLevel": "debug"])
-    subject.sync()
-    try await subject.reconcile()
-    cluster.runControllers()
-    subject.sync()
+    try await subject.prepareRestart()
     delete(0)
     let pod = cluster[.pod, "log-0"]?.uid
     try await subject.reconcile()

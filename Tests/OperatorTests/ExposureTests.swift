@@ -1,5 +1,7 @@
 import KubernetesClient
 import Logd
+import ProgLogClient
+import Synchronization
 import Testing
 
 @testable import Operator
@@ -10,7 +12,7 @@ import Testing
 
   private static let open: JSONValue = ["tls": ["mode": "Disabled"]]
   private static let inside: JSONValue = ["access": ["type": "ClusterIP"]]
-  private static let listener: JSONValue = ["name": "a", "port": 9095, "tls": false, "oneAddress": "kafka:9095"]
+  static let listener: JSONValue = ["name": "a", "port": 9095, "tls": false, "oneAddress": "kafka:9095"]
 
   private static func withListener(_ type: JSONValue, _ configuration: JSONValue) -> JSONValue {
     inside.merging(["kafka": ["listeners": [listener.merging(["type": type, "configuration": configuration])]]])
@@ -31,6 +33,7 @@ import Testing
     var spec = Self.open.merging(spec)
     spec["exposeWithoutTLS"] = consent
     cluster.apply(spec: spec)
+    cluster.serverState.withLock { $0.settings[ListenerReports.key(of: "a")] = "tls=false,login=none" }
     let defaults = OperatorDefaults(image: "logd:test", settingsCheck: faultOfLogdSettings)
     #expect(try await OperatorUnderTest(cluster, defaults: defaults).settle())
   }
@@ -138,7 +141,7 @@ import Testing
   func `Servers without TLS are given no passwords, and keep running`(passwords: JSONValue, mode: String) async throws {
     try await settle([:])
     let before = pods
-    try await settle(passwords.merging(["image": "logd:next", "tls": ["mode": .string(mode)]]))
+    try await settle(passwords.merging(["tls": ["mode": .string(mode)]]))
     #expect(pods == before && cluster.condition("Degraded").message?.contains("spec.hibernated to true") == true)
   }
 

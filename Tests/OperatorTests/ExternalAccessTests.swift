@@ -90,7 +90,7 @@ struct EditedReports: MemberClient {
   private func isDegraded(_ reason: String, _ words: String) -> Bool {
     let degraded = cluster.condition("Degraded")
     return degraded.reason == reason && degraded.message?.contains(words) == true
-      && cluster.condition("Ready").status == "True"
+      && cluster.condition("Ready").status == "False"
   }
 
   // MARK: Addresses
@@ -339,12 +339,72 @@ struct EditedReports: MemberClient {
     try await report(nil)
     #expect(isDegraded("ExternalCertificateInvalid", "use a newer image"))
     try await report("missing")
-    #expect(cluster.condition("Ready").reason == "Updating")
+    #expect(cluster.condition("Ready").status == "False")
     #expect(cluster.condition("Progressing").reason == "ExternalCertificatePending")
     try await report("loaded")
     #expect(cluster.condition("Ready").reason == "Serving" && cluster[.pod, "log-0"]?.uid == pod.uid)
     let end = try #require(try await expiry())
     #expect(end > OperatorUnderTest.time)
+  }
+
+  // MARK: Listeners
+
+  private func settle(listener: JSONValue, certificate: String = "loaded") async throws {
+    cluster.serverState.withLock {
+      $0.settings[ListenerReports.key(of: "out")] = "tls=true,login=none"
+      $0.settings["kafka-out-certificate"] = certificate
+    }
+    let entry = listener.merging(["name": "out", "port": 9095, "tls": true])
+    cluster.apply(spec: ["tls": ["mode": "Managed"], "kafka": ["listeners": [entry]]])
+    try await OperatorUnderTest(cluster).settle()
+  }
+
+  @Test func `A listener's own certificate is checked as its clients would`() async throws {
+    let listener: JSONValue = [
+      "oneAddress": "kafka.example.com:9095", "configuration": ["brokerCertChainAndKey": ["secretName": "public"]],
+    ]
+    try writeCertificate(for: ["other.example.com"])
+    try await settle(listener: listener)
+    #expect(cluster.condition("Ready").status == "False")
+    #expect(cluster.condition("Degraded").message?.hasSuffix("lack kafka.example.com") == true)
+    try writeCertificate(for: ["kafka.example.com"], lifetime: .seconds(20 * 86_400))
+    try await settle(listener: listener, certificate: "missing")
+    #expect(cluster.condition("Ready").reason == "ExternalCertificatePending")
+    try await settle(listener: listener)
+    #expect(cluster.condition("Ready").reason == "Serving")
+    cluster.time.withLock { $0 += 19 * 86_400 }
+    try await settle(listener: listener)
+    #expect(
+      cluster.condition("Ready").status == "True" && cluster.condition("Degraded").reason == "CertificateExpiring")
+    let expiry = try await OperatorUnderTest(cluster).assessment.valid?.situation.externalCertificateExpiry
+    #expect(try #require(expiry) < cluster.time.withLock { $0 } + 86_400)
+  }
+
+  @Test(
+    arguments: [
+      (["type": "nodeport", "oneAddress": "a.test:30001"], nil),
+      (
+        ["type": "nodeport", "oneAddress": "proxy.test:443", "configuration": ["bootstrap": ["nodePort": 30_002]]], nil
+      ),
+      (
+        ["type": "nodeport", "oneAddress": "a.test:30001", "configuration": ["bootstrap": ["nodePort": 30_002]]],
+        "node port is 30002"
+      ),
+      (
+        ["type": "nodeport", "oneAddress": "192.0.2.1:9095", "configuration": ["bootstrap": ["nodePort": 30_002]]],
+        "node port is 30002"
+      ),
+      (["type": "loadbalancer", "oneAddress": "203.0.113.9:9095"], nil),
+      (["type": "loadbalancer", "oneAddress": "203.0.113.9:443"], "has the port 9095"),
+    ] as [(JSONValue, String?)])
+  func `A log is not ready while a listener publishes a port that its Service lacks`(
+    listener: JSONValue, words: String?
+  )
+    async throws
+  {
+    try await settle(listener: listener)
+    #expect(cluster.condition("Ready").reason == (words == nil ? "Serving" : "AddressInvalid"))
+    #expect(words.map { cluster.condition("Degraded").message?.contains($0) } != .some(false))
   }
 }
 

@@ -173,6 +173,12 @@ final class InMemoryCluster: KubernetesAPI {
     Array(all(type).prefix(limit))
   }
 
+  func warnings(about object: KubernetesObject) async throws(KubernetesError) -> [KubernetesObject] {
+    all(.event).filter {
+      $0.content["type"] == "Warning" && $0.content[path: "involvedObject", "uid"]?.string == object.uid
+    }
+  }
+
   func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError) {
     try await delete(.pod, key, onlyIf: .uid(uid), propagation: .background)
     state.withLock { $0.writes[$0.writes.count - 1] += " by force" }

@@ -195,18 +195,15 @@ import Testing
     #expect(statuses(in: cluster).isEmpty && cluster[.service, "log-kafka-plain"] == nil)
   }
 
-  @Test func `Servers of an earlier release, and a certificate that is not loaded, are named`() async throws {
+  @Test func `Servers of an earlier release, and a certificate that is missing, are named`() async throws {
     let lab = UserLab(
       Self.spec([Self.outside.merging(["configuration": ["brokerCertChainAndKey": ["secretName": "public"]]])]))
     try await lab.settle()
     #expect(lab.cluster.condition("Degraded").message?.contains("the listener outside waits for log-0") == true)
     report(["outside"], in: lab.cluster)
-    lab.cluster.serverState.withLock { $0.settings["kafka-outside-certificate"] = "missing" }
     try await lab.settle()
-    #expect(lab.cluster.condition("Degraded").message?.contains("Secret public must hold tls.crt") == true)
-    lab.cluster.serverState.withLock { $0.settings["kafka-outside-certificate"] = "loaded" }
-    try await lab.settle()
-    #expect(lab.cluster.condition("Degraded").status == "False")
+    #expect(lab.cluster.condition("Degraded").message?.contains("Secret public: the listener outside names it") == true)
+    #expect(lab.cluster.condition("Ready").status == "False")
   }
 
   @Test func `A Secret gains and loses the configurations of the listeners at which its user can log in`() async throws

@@ -36,7 +36,8 @@ import Testing
 
   @Test(
     "The metrics follow Ready and Degraded, until the spec is corrected",
-    arguments: [(["logLevel": "loud"], "0"), (["storage": ["storageClassName": "other"]], "1")] as [(JSONValue, String)]
+    arguments: [(["logLevel": "loud"], "1"), (["kafka": ["listeners": [ExposureTests.listener]]], "0")]
+      as [(JSONValue, String)]
   )
   func degraded(spec: JSONValue, ready: String) async throws {
     let cluster = InMemoryCluster()

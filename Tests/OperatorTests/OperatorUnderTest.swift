@@ -82,6 +82,15 @@ struct OperatorUnderTest {
     return result.delay
   }
 
+  /// Runs the operator and the controllers until the next pass would stop a pod.
+  func prepareRestart() async throws {
+    for _ in 0..<8 where try await !plan.contains(where: { $0.stopsPod && $0.isExecutable }) {
+      try await reconcile()
+      cluster.runControllers()
+    }
+    cluster.forgetWrites()
+  }
+
   /// Runs operator, cluster and servers in turns until none changes anything. Returns false if they never come to rest.
   @discardableResult
   func settle(_ faults: InMemoryCluster.Faults = .init()) async throws(KubernetesError) -> Bool {

@@ -65,28 +65,28 @@ import Testing
     #expect(transcript() == [])
   }
 
-  @Test("a changed setting is applied first, and the pod restarted once the StatefulSet controller knows it")
+  @Test("the StatefulSet has a changed template only while a pod is replaced, until that one has proved it")
   func change() async throws {
     cluster.apply(spec: [:])
     try await subject.settle()
+    let former = cluster[.statefulSet, "log"]?.spec["template"]
     cluster.apply(spec: ["logLevel": "debug"])
-    #expect(
-      transcript() == ["change ConfigMap log-config (SpecChanged)", "change StatefulSet log (SpecChanged)"])
+    func isChanged() -> Bool { cluster[.statefulSet, "log"]?.spec["template"] != former }
     subject.sync()
     try await subject.reconcile()
-    #expect(transcript() == ["wait for StatefulSet log (TemplatePending)"])
+    #expect(!isChanged() && transcript().last == "restart Pod log-0 (TemplateChanged) held back")
     #expect(cluster.condition("Ready").status == "True", "the old pod still serves")
     #expect(cluster.condition("Progressing").status == "True")
-    cluster.runControllers()
-    #expect(transcript() == ["restart Pod log-0 (TemplateChanged)"])
+    try await subject.prepareRestart()
+    #expect(isChanged() && transcript() == ["restart Pod log-0 (TemplateChanged)"])
+    try await subject.reconcile()
+    #expect(transcript() == ["wait for Pod log-0 (TryingChange)", "wait for Pod log-0 (PodNotReady)"])
+    cluster.runControllers(.init(podsBecomeReady: false))
     subject.sync()
     try await subject.reconcile()
-    #expect(transcript() == ["wait for Pod log-0 (PodNotReady)"])
-    cluster.runControllers()
-    #expect(transcript() == ["change ConfigMap log-config (Outdated)"], "the former template is no longer needed")
-    subject.sync()
-    try await subject.reconcile()
-    #expect(transcript() == [])
+    #expect(!isChanged())
+    #expect(try await subject.settle())
+    #expect(isChanged() && transcript() == [])
   }
 
   @Test("a setting of the Services restarts no pod")
@@ -272,13 +272,12 @@ import Testing
   func invalid() async throws {
     cluster.apply(spec: [:])
     try await subject.settle()
-    let members = cluster[.progLog, "log"]?.status["members"]
     cluster.forgetWrites()
     cluster.apply(spec: ["replicas": 2])
     #expect(try await subject.settle())
     #expect(cluster.writes == ["apply status of ProgLog log"])
     #expect(cluster.condition("Ready").reason == "InvalidSpec")
     #expect(cluster.condition("Degraded").message?.hasPrefix("spec.replicas must be 1, 3, 5, 7 or 9") == true)
-    #expect(cluster[.progLog, "log"]?.status["members"] == members)
+    #expect(cluster[.progLog, "log"]?.status[path: "lastValidSpec", "replicas"] == 1)
   }
 }

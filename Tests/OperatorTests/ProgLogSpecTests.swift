@@ -128,7 +128,7 @@ import Testing
   func additions() throws {
     let sidecar: JSONValue = [
       "name": "exporter", "image": "e:1", "ports": [["containerPort": 9100]], "command": nil,
-      "resources": ["limits": ["cpu": 1, "memory": "64Mi"], "requests": ["cpu": 0.5]],
+      "resources": ["limits": ["cpu": 1, "memory": "256Mi"], "requests": ["cpu": 0.5]],
       "volumeMounts": [["name": "data", "mountPath": "/d", "readOnly": true]],
     ]
     let spec = try ProgLogSpec(
@@ -136,7 +136,7 @@ import Testing
         "sidecars": [sidecar], "volumeMounts": [["name": "a", "mountPath": "/etc/proglog-plugins"]],
       ]))
     var passedOn = sidecar.withoutNulls
-    passedOn["resources"] = ["limits": ["cpu": "1", "memory": "64Mi"], "requests": ["cpu": "0.5"]]
+    passedOn["resources"] = ["limits": ["cpu": "1", "memory": "256Mi"], "requests": ["cpu": "0.5"]]
     #expect(spec.additions.sidecars == [passedOn])
     #expect(spec.additions.volumeMounts.count == 1)
   }

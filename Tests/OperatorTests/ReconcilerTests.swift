@@ -48,11 +48,7 @@ import Tracing
     // A restart: the pod is deleted once, though the cache goes on showing the old one.
     try await subject.settle()
     cluster.apply(spec: ["logLevel": "debug"])
-    subject.sync()
-    try await subject.reconcile()
-    cluster.runControllers()
-    subject.sync([.statefulSet])
-    cluster.forgetWrites()
+    try await subject.prepareRestart()
     for _ in 0..<5 { try await subject.reconcile() }
     #expect(cluster.writes.filter { $0 == "delete Pod log-0" }.count == 1)
     #expect(try await subject.settle())
@@ -66,10 +62,7 @@ import Tracing
     try await subject.settle()
     // The pod was replaced by one of the new template while the cache still shows the one that it deleted.
     cluster.apply(spec: ["logLevel": "debug"])
-    subject.sync()
-    try await subject.reconcile()
-    cluster.runControllers()
-    subject.sync([.statefulSet])
+    try await subject.prepareRestart()
     cluster.remove(.pod, "log-0")
     cluster.runControllers()
     let uid = cluster[.pod, "log-0"]?.uid
@@ -213,6 +206,10 @@ final class FaultyAPI: KubernetesAPI {
     try await pass("list \(type.kind)") { () throws(KubernetesError) in
       try await cluster.firstPage(of: type, labelSelector: labelSelector, limit: limit)
     }
+  }
+
+  func warnings(about object: KubernetesObject) async throws(KubernetesError) -> [KubernetesObject] {
+    try await pass("list Event") { () throws(KubernetesError) in try await cluster.warnings(about: object) }
   }
 
   func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError) {

@@ -130,7 +130,7 @@ import Testing
     // One that is gone already: why no other comes.
     cluster.remove(.pod, "log-1")
     subject.sync()
-    #expect(try await subject.reconcile() == Reconciler.deadlineInterval)
+    #expect(try await #require(subject.reconcile()) <= Reconciler.changeInterval)
     #expect(cluster.condition("Ready").reason == "PodRefused")
     cluster.podRefusal.withLock { $0 = nil }
     #expect(try await subject.settle())

@@ -21,11 +21,12 @@ import Testing
     cluster.apply(spec: .object(["replicas": 3].merging(spec) { $1 }))
   }
 
-  /// A log that has settled, and whose StatefulSet has just got another image.
+  /// A log whose StatefulSet has just got another image. No server was ready then, so there is no way back.
   private func beginRoll(to image: JSONValue) async throws {
     apply([:])
     #expect(try await subject.settle())
     apply(["image": image])
+    for pod in cluster.all(.pod) { cluster.edit(.pod, pod.name) { $0["status"]?["conditions"] = [] } }
     subject.sync()
     try await subject.reconcile()
     cluster.runControllers()

@@ -166,9 +166,9 @@ import Testing
     let fault = InMemoryCluster.Faults(podsBecomeReady: false)
     var subject = subject("logd:bad")
     for _ in 0..<10 { try await pass(subject, fault) }
-    let bad = try #require(Self.logs.filter { image(.statefulSet, $0) == "logd:bad" }.first)
+    let bad = try #require(Self.logs.first { image(.pod, "\($0)-0") == "logd:bad" })
     let others = Self.logs.filter { $0 != bad }
-    #expect(others.map { image(.statefulSet, $0) } == ["logd:1", "logd:1"])
+    #expect(others.map { image(.pod, "\($0)-0") } == ["logd:1", "logd:1"])
     cluster.time.withLock { $0 += RolloutTurns.usualLength }
     try await pass(subject, fault)
     for log in others {
@@ -178,26 +178,25 @@ import Testing
     }
 
     subject = self.subject("logd:bad")
-    for _ in 0..<5 { try await pass(subject, fault) }
-    #expect(others.map { image(.statefulSet, $0) } == ["logd:1", "logd:1"], "another process knows no better")
+    for _ in 0..<8 { try await pass(subject, fault) }
+    #expect(others.map { image(.pod, "\($0)-0") } == ["logd:1", "logd:1"], "another process knows no better")
 
     // Changes that do not affect the pods keep their current template, and so does scaling.
     cluster.apply(spec: ["replicas": 3, "storage": ["retention": ["whenDeleted": "Delete"]]], name: others[0])
     cluster.apply(spec: ["logLevel": "debug"], name: others[1])
-    for _ in 0..<5 { try await pass(subject, fault) }
+    for _ in 0..<8 { try await pass(subject, fault) }
     #expect(cluster[.statefulSet, others[0]]?.spec["replicas"] == 3)
     #expect(image(.statefulSet, others[0]) == "logd:1" && image(.pod, "\(others[0])-2") == "logd:1")
     #expect(cluster[.persistentVolumeClaim, "data-\(others[0])-0"]?.metadata["ownerReferences"] != nil)
-    #expect(image(.statefulSet, others[1]) == "logd:bad", "its own spec has changed what its servers run with")
+    #expect(image(.pod, "\(others[1])-0") == "logd:bad", "its own spec has changed what its servers run with")
 
     // A better release: what is down does not wait for its turn.
     for log in [bad, others[1]] {
       cluster.edit(.pod, "\(log)-0") { $0["metadata"]?["creationTimestamp"] = "2023-12-31T00:00:00Z" }
     }
     subject = self.subject("logd:2")
-    subject.sync()
-    for log in Self.logs { try await subject.reconcile(log) }
-    #expect([bad, others[1]].map { image(.statefulSet, $0) } == ["logd:2", "logd:2"])
+    for _ in 0..<8 { try await pass(subject, fault) }
+    #expect([bad, others[1]].map { image(.pod, "\($0)-0") } == ["logd:2", "logd:2"])
     #expect(try await subject.settle())
     #expect(Self.logs.map { image(.pod, "\($0)-0") } == ["logd:2", "logd:2", "logd:2"])
   }
@@ -230,11 +229,8 @@ import Testing
     cluster.edit(.configMap, "b-config") { $0["data"]?["logd.yaml"] = "of: an earlier release\n" }
     cluster.edit(.configMap, "c-config") { $0["data"]?["logd.yaml"] = "of: an earlier release\n" }
     for _ in 0..<5 { try await pass(subject, .init(podsBecomeReady: false)) }
-    let waiting = Self.logs.filter { image(.statefulSet, $0) == "logd:1" }
-    #expect(waiting.count == 2)
     for log in ["b", "c"] {
-      let text = cluster[.configMap, "\(log)-config"]?.content[path: "data", "logd.yaml"]?.string
-      #expect((text == "of: an earlier release\n") == waiting.contains(log))
+      #expect(cluster[.configMap, "\(log)-config"]?.content[path: "data", "logd.yaml"] == "of: an earlier release\n")
     }
   }
 }

@@ -39,6 +39,10 @@ import Testing
     let owned = Array(ServerSettings.fields.keys) + ServerSettings.fixed
     let free = try #require(Self.free.object).keys
     #expect((owned + free).sorted() == SettingKey.allCases.map(\.rawValue).sorted())
+    let defined = try CustomResourceDefinitionTests().schema[path: "properties", "settings", "properties"]?.object
+    let chart = try CustomResourceDefinitionTests.document("../charts/proglog/values.schema.json")
+    let ofChart = chart[path: "properties", "settings", "propertyNames", "enum"]?.array?.compactMap(\.string)
+    #expect(defined?.keys.sorted() == free.sorted() && ofChart == free.sorted())
     let everything: JSONValue = [
       "archive": ["url": "s3://b", "endpoint": "http://127.0.0.1:1", "retention": "1d12h", "interval": "1m30s"],
       "schemaRegistry": true, "log": ["retentionAge": "1w", "eraseWithin": "2w", "offsetsRetention": "1.5d"],

@@ -115,6 +115,7 @@ struct SpecChange: Sendable, CustomTestStringConvertible {
     SpecChange("readerPods", restarts: false) { $0.readerPods = .init(nodeSelector: ["a": "b"]) },
     SpecChange("replaceAfter", restarts: false) { $0.replaceAfter = 60 },
     SpecChange("rolloutDeadline", restarts: false) { $0.rolloutDeadline = 60 },
+    SpecChange("rolloutSettlingTime", restarts: false) { $0.rolloutSettlingTime = 1 },
     SpecChange("proxyProtocolFrom", restarts: true) { $0.proxyProtocolFrom = ["10.0.1.0/24"] },
     SpecChange("hasSchemaRegistry", restarts: true) { $0.hasSchemaRegistry = true },
     SpecChange("versionDelay", restarts: false) { $0.versionDelay = 1 },

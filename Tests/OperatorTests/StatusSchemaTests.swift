@@ -56,6 +56,10 @@ extension Int64: Shaped {
   fileprivate static var shape: JSONValue { "integer" }
 }
 
+extension JSONValue: Shaped {
+  fileprivate static var shape: JSONValue { "object" }
+}
+
 extension Bool: Shaped {
   fileprivate static var shape: JSONValue { "boolean" }
 }

@@ -89,6 +89,8 @@ replaceAfter: ""
 
 # A change of the pods is taken back if a server is not ready this long after its restart. Empty: 10m.
 rolloutDeadline: ""
+# A server must stay ready this long with such a change before the next one gets it. Empty: 1m.
+rolloutSettlingTime: ""
 
 leader:
   # Leadership is moved to a server in this zone, such as eu-west-1a. Empty: it stays where the election put it.

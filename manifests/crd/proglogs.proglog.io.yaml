@@ -156,7 +156,7 @@ spec:
                             maxLength: 32
                             pattern: '^[0-9]+(\.[0-9]+)?(m|Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$'
                         limits:
-                          description: What a server may use at most. It is killed if it exceeds the memory limit.
+                          description: What a server may use at most. It is killed if it exceeds the memory limit, which must be 256Mi or more.
                           type: object
                           nullable: true
                           maxProperties: 16
@@ -321,15 +321,93 @@ spec:
                       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
                 settings:
                   description: >-
-                    More settings of logd by their names, such as merge-rate, max-staleness or token-issuer. Write several
-                    values with commas, and mount files with volumes and volumeMounts. An unknown name, a wrong value, or
-                    a setting that the operator or another field decides makes the spec invalid, and restarts nothing.
-                    Any other change restarts the servers.
+                    The settings of logd that have no field of their own, and that the operator does not decide. Mount
+                    the files that they name with volumes and volumeMounts. A change restarts the servers. While a value
+                    is wrong, they keep all their settings.
                   type: object
                   nullable: true
-                  maxProperties: 64
-                  additionalProperties:
-                    x-kubernetes-preserve-unknown-fields: true
+                  properties:
+                    acl-subject:
+                      description: Whether clients are identified by common name (cn) or by URI (uri).
+                      x-kubernetes-preserve-unknown-fields: true
+                    election-timeout:
+                      description: How long the servers wait for their leader before an election.
+                      x-kubernetes-preserve-unknown-fields: true
+                    heartbeat-interval:
+                      description: How often the leader calls an idle follower.
+                      x-kubernetes-preserve-unknown-fields: true
+                    http-allowed-origins:
+                      description: The web pages that may make changes, with commas between them.
+                      x-kubernetes-preserve-unknown-fields: true
+                    initial-cluster-version:
+                      description: The version with which a new cluster starts.
+                      x-kubernetes-preserve-unknown-fields: true
+                    io-threads:
+                      description: The number of extra threads for sockets and TLS.
+                      x-kubernetes-preserve-unknown-fields: true
+                    kafka-follower-reads:
+                      description: Whether consumers without a rack read from followers.
+                      x-kubernetes-preserve-unknown-fields: true
+                    max-inflight-bytes:
+                      description: The unsynced data that the leader sends to each follower.
+                      x-kubernetes-preserve-unknown-fields: true
+                    max-metric-series:
+                      description: The limit on the series of topics, groups and queues.
+                      x-kubernetes-preserve-unknown-fields: true
+                    max-staleness:
+                      description: How long a server without a leader serves reads.
+                      x-kubernetes-preserve-unknown-fields: true
+                    merge-rate:
+                      description: The bytes per second for merges.
+                      x-kubernetes-preserve-unknown-fields: true
+                    no-direct-io:
+                      description: Whether all writes go through the page cache.
+                      x-kubernetes-preserve-unknown-fields: true
+                    no-forwarding:
+                      description: Whether followers refuse writes instead of forwarding them.
+                      x-kubernetes-preserve-unknown-fields: true
+                    preallocation-bytes:
+                      description: The disk space that is reserved at a time.
+                      x-kubernetes-preserve-unknown-fields: true
+                    retention-interval:
+                      description: How often retention runs.
+                      x-kubernetes-preserve-unknown-fields: true
+                    scrub-interval:
+                      description: How often files are checked for damage.
+                      x-kubernetes-preserve-unknown-fields: true
+                    scrub-rate:
+                      description: The bytes per second for that check.
+                      x-kubernetes-preserve-unknown-fields: true
+                    shutdown-timeout:
+                      description: How long a shutdown waits for calls.
+                      x-kubernetes-preserve-unknown-fields: true
+                    tail-cache-bytes:
+                      description: The memory for the newest records.
+                      x-kubernetes-preserve-unknown-fields: true
+                    token-audience:
+                      description: The audience that bearer tokens must name.
+                      x-kubernetes-preserve-unknown-fields: true
+                    token-clock-skew:
+                      description: The tolerance for the times in a token.
+                      x-kubernetes-preserve-unknown-fields: true
+                    token-issuer:
+                      description: The issuer that bearer tokens must name.
+                      x-kubernetes-preserve-unknown-fields: true
+                    token-jwks:
+                      description: The issuer's keys, as a file or an https URL.
+                      x-kubernetes-preserve-unknown-fields: true
+                    token-jwks-ca-file:
+                      description: The certificate authorities for that URL.
+                      x-kubernetes-preserve-unknown-fields: true
+                    token-jwks-refresh:
+                      description: How often the issuer's keys are read.
+                      x-kubernetes-preserve-unknown-fields: true
+                    token-subject-claim:
+                      description: The claim that names the user.
+                      x-kubernetes-preserve-unknown-fields: true
+                    traces-file:
+                      description: A file that receives traces.
+                      x-kubernetes-preserve-unknown-fields: true
                 http:
                   description: The JSON API.
                   type: object
@@ -646,6 +724,17 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.contains('d') || self.contains('w') || duration(self) >= duration('10s') && duration(self) <= duration('8760h')
                       message: must be 10s to 8760h
+                rolloutSettlingTime:
+                  description: >-
+                    The time for which a server must stay ready with its changed pod before the next one gets the change.
+                    If it crashes, the change is rolled back. From 0s to 24h. Defaults to 1m.
+                  type: string
+                  minLength: 2
+                  maxLength: 24
+                  pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
+                  x-kubernetes-validations:
+                    - rule: self.contains('d') || self.contains('w') || duration(self) <= duration('24h')
+                      message: must be 0s to 24h
                 exposeWithoutTLS:
                   description: >-
                     Lets a cluster without TLS have the addresses outside Kubernetes that access, service and kafka ask
@@ -888,7 +977,7 @@ spec:
                         maxLength: 32
                         pattern: '^[0-9]+(\.[0-9]+)?(m|Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$'
                     limits:
-                      description: What a server may use at most. It is killed if it exceeds the memory limit.
+                      description: What a server may use at most. It is killed if it exceeds the memory limit, which must be 256Mi or more.
                       type: object
                       nullable: true
                       maxProperties: 16
@@ -1767,23 +1856,48 @@ spec:
                     which report it after 30 seconds.
                   type: string
                   format: date-time
+                lastValidSpec:
+                  description: The spec that is in force. It has the last valid value of each part that is invalid now.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  x-kubernetes-map-type: atomic
                 rollout:
-                  description: Present from a change of the pods until all servers are ready with it.
+                  description: Present from a change of the pods until all servers have settled with it.
                   type: object
                   properties:
                     fallback:
                       description: The SHA-256 digest of the former template and settings, which the cluster's ConfigMap holds.
                       type: string
+                    formerSpec:
+                      description: The spec from before the change.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-map-type: atomic
+                    template:
+                      description: The fingerprint of the template that is tried.
+                      type: string
+                    omitsPlaceholders:
+                      description: Whether a quota has no room for a placeholder beside the new pod.
+                      type: boolean
                     awaited:
-                      description: The server that is down with the change.
+                      description: The server that is trying the change.
                       type: object
                       properties:
                         pod:
                           description: The name of its pod.
                           type: string
-                        template:
-                          description: The fingerprint of the template that is tried.
+                        stopped:
+                          description: The UID of the pod that is stopped for the try.
                           type: string
+                        started:
+                          description: The UID of the pod that has the change.
+                          type: string
+                        others:
+                          description: The other voters as POD/UID/RESTARTS. The loss of one ends the try.
+                          type: array
+                          items:
+                            description: One running server.
+                            type: string
                         since:
                           description: The time from which spec.rolloutDeadline counts.
                           type: string

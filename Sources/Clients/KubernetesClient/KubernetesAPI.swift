@@ -14,6 +14,9 @@ package protocol KubernetesAPI: Sendable {
     of type: ResourceType, labelSelector: String?, limit: Int
   ) async throws(KubernetesError) -> [KubernetesObject]
 
+  /// The events of the type Warning about that very object, the newest first.
+  func warnings(about object: KubernetesObject) async throws(KubernetesError) -> [KubernetesObject]
+
   /// Creates an object and returns it as stored.
   func create(_ object: KubernetesObject, as type: ResourceType) async throws(KubernetesError) -> KubernetesObject
 

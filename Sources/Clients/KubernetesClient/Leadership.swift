@@ -134,6 +134,10 @@ package struct LeaderAPI: KubernetesAPI {
     try await api.firstPage(of: type, labelSelector: labelSelector, limit: limit)
   }
 
+  package func warnings(about object: KubernetesObject) async throws(KubernetesError) -> [KubernetesObject] {
+    try await api.warnings(about: object)
+  }
+
   package func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError) {
     try requireLeadership()
     try await api.forceDelete(pod: key, uid: uid)

@@ -75,6 +75,14 @@ extension RESTClient {
     return (page["items"]?.array ?? []).map(type.object)
   }
 
+  package func warnings(about object: KubernetesObject) async throws(KubernetesError) -> [KubernetesObject] {
+    let query = [(name: "fieldSelector", value: "involvedObject.uid=\(object.uid),type=Warning")]
+    let path = ResourceType.event.path(namespace: object.namespace)
+    let events = try await send(APIRequest(method: .GET, path: path, query: query))["items"]?.array ?? []
+    return events.sorted { $0["lastTimestamp"]?.string ?? "" > $1["lastTimestamp"]?.string ?? "" }
+      .map(ResourceType.event.object)
+  }
+
   package func forceDelete(pod key: ObjectKey, uid: String) async throws(KubernetesError) {
     let options: JSONValue = [
       "apiVersion": "v1", "kind": "DeleteOptions", "gracePeriodSeconds": 0, "preconditions": ["uid": .string(uid)],

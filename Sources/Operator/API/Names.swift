@@ -14,6 +14,10 @@ enum Names {
   static let application = "proglog"
   /// On what is made in the namespace of a team: where its log is.
   static let logNamespaceLabel = "proglog.io/log-namespace"
+  /// On a pod: a fingerprint of the template that it was created from.
+  static let templateLabel = "proglog.io/template"
+  /// On a pod that only keeps a node from looking empty: the name of its log.
+  static let placeholderLabel = "proglog.io/placeholder-in"
   /// The label selector of the informers that watch child objects.
   static let childSelector = "\(managedByLabel)=\(fieldManager)"
   /// Set by the StatefulSet controller on each pod.
@@ -74,6 +78,12 @@ enum Names {
   static let admittedAnnotation = "proglog.io/admitted"
   /// A fingerprint of logd.yaml on the pod template, so that a changed configuration restarts the pods.
   static let configurationAnnotation = "proglog.io/configuration"
+  /// On a pod: the text of its own logd.yaml.
+  static let settingsAnnotation = "proglog.io/settings"
+  /// On a placeholder: the pod whose node it keeps.
+  static let placeholderAnnotation = "proglog.io/placeholder-for"
+  /// On a pod, by a person: with the value `true`, it is restarted although it seems unable to return.
+  static let restartAnywayAnnotation = "proglog.io/restart-anyway"
   /// A fingerprint of the service account's annotations on the pod template. EKS gives a pod its role only at creation.
   static let serviceAccountAnnotation = "proglog.io/service-account"
   /// On a pod: see `FileRefresh`.
@@ -87,7 +97,7 @@ enum Names {
   /// On the StatefulSet: the mode of TLS that its servers run with, which only stopped servers can change.
   static let tlsModeAnnotation = "proglog.io/tls-mode"
 
-  /// On the StatefulSet: the fingerprint of what was last applied, if that had its turn among the logs (`RolloutTurns`).
+  /// On the StatefulSet: the fingerprint of the template that it has or is to get, if that had its turn among the logs (`RolloutTurns`).
   static let rolloutAnnotation = "proglog.io/rollout"
   /// On the ConfigMap, a `Fallback`; on the StatefulSet, its digest.
   static let fallbackAnnotation = "proglog.io/fallback"
@@ -160,6 +170,7 @@ enum Names {
   static func networkPolicy(_ instance: String) -> String { instance }
   static func podMonitor(_ instance: String) -> String { instance }
   static func pod(_ instance: String, _ ordinal: Int) -> String { "\(instance)-\(ordinal)" }
+  static func placeholder(_ pod: String) -> String { "\(pod)-placeholder" }
   static func podService(_ instance: String, _ ordinal: Int) -> String { pod(instance, ordinal) }
   static let dataVolume = "data"
   static func claim(_ instance: String, _ ordinal: Int) -> String { "\(dataVolume)-\(pod(instance, ordinal))" }
@@ -225,6 +236,8 @@ enum Names {
   static let restoringPodKey = "restoring-pod"
   static let certificateDirectory = "/etc/proglog-tls"
   static let volumeDirectory = "/var/lib/proglog"
+  static let settingsDirectory = "/etc/proglog-settings"
+  static let settingsVolume = "proglog-settings"
   static let directories = [configurationDirectory, certificateDirectory, volumeDirectory]
   static let configurationVolume = "configuration"
   static let certificateVolume = "certificates"

@@ -26,9 +26,19 @@ extension ProgLogSpec.PodSettings {
 }
 
 extension ProgLogSpec.Resources {
+  /// logd shrinks its budgets down to this limit. With less, it starts, and is killed under load.
+  private static let leastMemory = "256Mi"
+
   init(_ reader: SpecReader) throws(InvalidSpec) {
     requests = try reader.quantities("requests")
     limits = try reader.quantities("limits")
+    // Kubernetes takes 0 for no limit.
+    if let text = limits["memory"], let limit = Quantity(text), let least = Quantity(Self.leastMemory),
+      limit.isPositive,
+      limit < least
+    {
+      throw reader.invalid("limits.memory", "must be at least \(Self.leastMemory), but is \(text)")
+    }
     for name in requests.keys.sorted() {
       guard let request = requests[name].flatMap(Quantity.init), let limit = limits[name].flatMap(Quantity.init) else {
         continue

@@ -41,6 +41,8 @@ extension ProgLogSpec {
     rolloutDeadline =
       try reader.seconds("rolloutDeadline", in: 10...365 * 86_400, allowed: "10s to 8760h, such as 15m")
       ?? rolloutDeadline
+    rolloutSettlingTime =
+      try reader.seconds("rolloutSettlingTime", in: 0...86_400, allowed: "0s to 24h, such as 5m") ?? rolloutSettlingTime
     tls = try TLS(reader.object("tls"), log: resource.name)
     exposesWithoutTLS = try reader.bool("exposeWithoutTLS")
     acl = try AccessControlList(reader.object("acl"))

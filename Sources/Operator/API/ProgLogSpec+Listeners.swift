@@ -84,6 +84,12 @@ extension ProgLogSpec.Listener {
     if kind != .internal, oneAddress == nil {
       throw reader.invalid("oneAddress", "is missing, but required with the type \(kind.rawValue)")
     }
+    // A port that Kubernetes chose would not be the one that clients are told.
+    if kind == .nodePort, let port = oneAddress.map({ Int64($0.port) }),
+      ProgLogSpec.ExternalKafka.nodePorts.contains(port)
+    {
+      nodePort = nodePort ?? port
+    }
   }
 
   private mutating func readConfiguration(_ reader: SpecReader) throws(InvalidSpec) {

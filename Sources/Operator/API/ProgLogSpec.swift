@@ -35,6 +35,8 @@ struct ProgLogSpec: Sendable, Hashable {
   var replaceAfter: Int64?
   /// The seconds that a server has to become ready with a changed pod. An autoscaler adds a node within half the default.
   var rolloutDeadline: Int64 = 600
+  /// The seconds that a server must stay ready with a changed pod before the next one gets the change.
+  var rolloutSettlingTime: Int64 = 60
   var tls = TLS()
   /// Whether servers without TLS may have addresses outside Kubernetes; nil: the owner has not decided. See `Exposure`.
   var exposesWithoutTLS: Bool?

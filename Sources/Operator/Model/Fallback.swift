@@ -5,9 +5,15 @@ import KubernetesClient
 
 /// A StatefulSet's pod template, with the annotations that belong to it.
 struct StoredTemplate: Sendable, Hashable, Codable {
-  static let annotationNames = [
-    Names.appliedAnnotation, Names.tlsModeAnnotation, Names.rolloutAnnotation, Names.readerPodsAnnotation,
-  ]
+  static let annotationNames = [Names.appliedAnnotation, Names.tlsModeAnnotation, Names.readerPodsAnnotation]
+
+  /// The values of `Names.templateLabel` in its pods. A template that has not changed since release 0.6.0 has none.
+  struct Marks: Equatable {
+    var voter: String?
+    var reader: String?
+
+    subscript(pod: KubernetesObject) -> String? { pod.isInReaderSet ? reader : voter }
+  }
 
   var template: JSONValue
   var annotations: [String: String]
@@ -20,10 +26,33 @@ struct StoredTemplate: Sendable, Hashable, Codable {
   /// The fingerprint of the StatefulSet that was applied with it.
   var applied: String? { annotations[Names.appliedAnnotation] }
 
+  var mark: String? { template[path: "metadata", "labels", Names.templateLabel]?.string }
+
+  /// The ConfigMaps and Secrets without which a kubelet starts none of its pods.
+  var sources: Set<ObjectReference> { Set(template["spec"]?.requiredSources ?? []) }
+
   /// The parts that choose the nodes.
   var placement: [JSONValue?] {
     let pod = template["spec"] ?? [:]
     return [pod["nodeSelector"], pod["tolerations"], pod[path: "affinity", "nodeAffinity"]]
+  }
+}
+
+extension JSONValue {
+  /// The fields of a pod's spec that name a ConfigMap or a Secret, in volumes and in variables.
+  private static let sourceFields: [String: ResourceType] = [
+    "configMap": .configMap, "configMapRef": .configMap, "configMapKeyRef": .configMap, "secret": .secret,
+    "secretRef": .secret, "secretKeyRef": .secret,
+  ]
+
+  fileprivate var requiredSources: [ObjectReference] {
+    guard let members = object else { return (array ?? []).flatMap(\.requiredSources) }
+    return members.flatMap { key, value -> [ObjectReference] in
+      guard let type = Self.sourceFields[key], let name = (value["secretName"] ?? value["name"])?.string else {
+        return value.requiredSources
+      }
+      return value["optional"] == true ? [] : [ObjectReference(type: type, name: name)]
+    }
   }
 }
 
@@ -33,9 +62,9 @@ struct ConfigurationFile: Sendable, Hashable, Codable {
   var version: String?
 }
 
-/// The template and settings from before a change of the pods. The servers go back to them if one does not return.
+/// The template and settings from before a change of the pods. The servers go back to them if it fails; see `Rollout`.
 ///
-/// It is an annotation of the log's ConfigMap until the change is applied. The ConfigMap is written before the
+/// It is an annotation of the log's ConfigMap until all servers have proved the change. The ConfigMap is written before the
 /// StatefulSet, and outlasts one that is recreated for larger volumes.
 struct Fallback: Sendable, Hashable, Codable {
   var stored: StoredTemplate

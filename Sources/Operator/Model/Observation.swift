@@ -16,6 +16,8 @@ struct Observation: Sendable, Hashable {
   var refusals: [Step.Action: String] = [:]
   /// Why Kubernetes would make no pod of the StatefulSet's template, if it was asked; see `PodTrial`.
   var podRefusal: String?
+  /// The kubelet's warnings about each pod that it has not started, by pod name, the newest first.
+  var podWarnings: [String: [String]] = [:]
   /// Whether a change of the pods that no person has asked for may be made now.
   var turn = RolloutTurns.Turn.none
   /// In seconds since 1970; certificates end at some time.
@@ -128,10 +130,24 @@ extension KubernetesObject {
     (one.creationTime ?? "", one.namespace, one.name) < (other.creationTime ?? "", other.namespace, other.name)
   }
 
+  /// The status of this pod's server container.
+  var serverStatus: JSONValue? { status["containerStatuses"]?.array?.first(where: \.isServer) }
+
+  var templateMark: String? { labels[Names.templateLabel] }
+
+  /// Whether this StatefulSet's controller has seen its latest template; its status speaks of an older one before.
+  var isSeenByController: Bool { (status["observedGeneration"]?.integer ?? 0) >= generation }
+
   var isReady: Bool { !isBeingDeleted && condition("Ready")?["status"]?.string == "True" }
 }
 
 extension JSONValue {
+  /// Whether this container, or this entry in a pod's container statuses, is the server's.
+  var isServer: Bool { self["name"].map { $0.string == Names.container } ?? true }
+
+  /// The image of the server's container in this pod's spec, ignoring sidecars.
+  var serverImage: JSONValue? { self["containers"]?.array?.first { $0["name"]?.string == Names.container }?["image"] }
+
   /// The `lastTransitionTime` of a condition, in seconds since 1970.
   var transitionSeconds: Int64? { self["lastTransitionTime"]?.string.flatMap(OperatorClock.seconds(of:)) }
 }

@@ -17,6 +17,8 @@ struct Step: Sendable, Hashable {
   var user: ObjectKey?
   /// Whether it is about a server that has failed, as opposed to one that was stopped or is starting.
   var isFailure = false
+  /// Whether it stops a pod so that its server tries a change, at the latest when the rollout is ready for that.
+  var triesChange = false
 
   enum Action: Sendable, Hashable {
     case create(DesiredObject)
@@ -85,6 +87,7 @@ struct Step: Sendable, Hashable {
     case templateChanged = "TemplateChanged"
     /// Not by the spec, but by another version or other flags of the operator.
     case operatorChanged = "OperatorChanged"
+    case tryingChange = "TryingChange"
     case notReady = "NotReady"
     case storageGrown = "StorageGrown"
     case volumeTight = "VolumeTight"
@@ -193,6 +196,16 @@ struct Step: Sendable, Hashable {
   }
 }
 
+extension Step.Action {
+  /// The object that it writes.
+  var desired: DesiredObject? {
+    switch self {
+    case .create(let desired), .change(let desired): desired
+    default: nil
+    }
+  }
+}
+
 extension Step {
   static let otherCommonMetadata = "spec.commonLabels or spec.commonAnnotations changed since it was last written"
 
@@ -200,6 +213,12 @@ extension Step {
   var isExecutable: Bool { heldBackBy == nil && !isWaiting && !isRefused }
   var isRefused: Bool { action == .refuse }
   var isWaiting: Bool { action == .await }
+  var stopsPod: Bool {
+    switch action {
+    case .restart, .forceDelete: true
+    default: false
+    }
+  }
   /// Whether it ends servers, changes a claim, or lets go of a server for the sake of its claim: not by what caches show alone.
   var needsConfirmation: Bool {
     guard isExecutable else { return false }

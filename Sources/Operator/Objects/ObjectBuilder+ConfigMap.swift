@@ -1,9 +1,10 @@
 import KubernetesClient
 
 extension ObjectBuilder {
-  /// The ConfigMap that logd reads: `logd.yaml` when it starts, the other files again whenever they change.
+  /// The files that logd reads again whenever they change, and the `logd.yaml` that all servers have proved.
   func configMap() -> DesiredObject {
-    let inForce = takenBack?.settings ?? inputs.settingsInForce
+    let inForce =
+      inputs.rollout.flatMap { $0.phase == .irreversible ? nil : $0.fallback.settings } ?? inputs.settingsInForce
     var files = [
       Names.configurationFile: inForce?.text ?? configurationText(),
       Names.addressesFile: addressesText(),
@@ -22,14 +23,14 @@ extension ObjectBuilder {
     }
     var annotations: [String: String] = [:]
     annotations[Names.settingsVersionAnnotation] = inForce.map(\.version) ?? "\(inputs.settingsVersion.rawValue)"
-    annotations[Names.fallbackAnnotation] = fallback(toRecordFor: templateFingerprint)?.canonicalJSON
+    annotations[Names.fallbackAnnotation] = inputs.rollout?.fallback.canonicalJSON
     return object(
       .configMap, Names.configMap(name), .configuration, annotations: annotations,
       body: ["data": .object(files.mapValues { .string($0) })])
   }
 
   /// `logd.yaml`: its keys are named as logd's flags. What differs by pod comes from the environment.
-  func configurationText() -> String { header + lines }
+  func configurationText() -> String { header + settingsText }
 
   /// By the beginnings of topics' names. Of two grants of one, the limits of the last are in force.
   private var limitsText: String {
@@ -51,12 +52,12 @@ extension ObjectBuilder {
 
   /// The fingerprint in the pods' annotation, so that a change restarts them. It covers the settings but not their
   /// comments, which another version of the operator may word differently.
-  var configurationFingerprint: String { Fingerprint(lines).text }
+  var configurationFingerprint: String { Fingerprint(settingsText).text }
 
   /// The first line of each file.
   var header: String { "# Written by proglog-operator from ProgLog \(name); changes here are undone.\n" }
 
-  private var lines: String { settings.map { "\($0.key): \($0.value)\n" }.joined() }
+  var settingsText: String { settings.map { "\($0.key): \($0.value)\n" }.joined() }
 
   private var settings: [(key: String, value: String)] {
     let headlessHost = "\(Names.headlessService(name)).\(identity.namespace).svc"

@@ -32,6 +32,19 @@ extension ProgLogSpec.Listener {
     ListenerReports.warning(of: name, exposing: usesTLS || authentication == nil ? [] : [login])
   }
 
+  /// Returns the `oneAddress` of each listener in a pod's spec, by the listener's name.
+  static func addresses(in pod: JSONValue) -> [(name: String, address: HostPort)] {
+    let server = pod["containers"]?.array?.first { $0["name"]?.string == Names.container }
+    let variable = server?["env"]?.array?.first { $0["name"]?.string == Names.listenerVariable }
+    return (variable?["value"]?.string ?? "").split(separator: ";").compactMap { setting in
+      func value(_ key: String) -> String? {
+        setting.split(separator: ",").first { $0.hasPrefix(key) }.map { String($0.dropFirst(key.count)) }
+      }
+      guard let name = value("name="), let address = value("one-address=").flatMap({ HostPort($0) }) else { return nil }
+      return (name, address)
+    }
+  }
+
   func isIn(_ pod: KubernetesObject) -> Bool {
     let server = pod.spec["containers"]?.array?.first { $0["name"]?.string == Names.container }
     return server?["ports"]?.array?.contains { $0["name"]?.string == portName } ?? false
@@ -91,7 +104,7 @@ extension ObjectBuilder {
         case .loadBalancer: .loadBalancer
         }
       var port = servicePort(of: listener)
-      if type != .clusterIP { port["nodePort"] = listener.nodePort.map { .integer($0) } }
+      if type != .clusterIP { port["nodePort"] = nodePort(of: listener).map { .integer($0) } }
       var service: JSONValue = [
         "type": .string(type.rawValue), "selector": .object(Names.selector(name)), "ports": [port],
       ]
@@ -138,16 +151,50 @@ extension ObjectBuilder {
   var listenerHosts: [String] {
     // Somebody else's issuer may refuse a public name.
     listeners.filter { $0.usesTLS && ($0.certificate == nil || inputs.tlsMode == .managed) }.flatMap { listener in
-      listener.oneAddress.map { [$0.host] }
+      let own =
+        listener.oneAddress.map { [$0.host] }
         ?? Self.forms(Names.listenerService(name, listener.name), identity.namespace)
+      // Servers with another template still send their clients there.
+      let others = (inputs.advertised[listener.name] ?? []).union([formerAddress(of: listener)].compactMap(\.self))
+      return own + Set(others.map(\.host)).subtracting(own).sorted()
     }
   }
 
   // MARK: For clients
 
   private func bootstrap(of listener: ProgLogSpec.Listener) -> String {
-    listener.oneAddress?.description
-      ?? "\(Names.listenerService(name, listener.name)).\(identity.namespace).svc:\(listener.port)"
+    address(of: listener)?.description ?? "\(serviceHost(of: listener)):\(listener.port)"
+  }
+
+  /// The `oneAddress` that is in force. A new one is not until all servers have it.
+  func address(of listener: ProgLogSpec.Listener) -> HostPort? {
+    guard listener.oneAddress != nil, let former = formerAddress(of: listener),
+      inputs.advertised[listener.name]?.contains(former) == true
+    else { return listener.oneAddress }
+    return former
+  }
+
+  private func formerAddress(of listener: ProgLogSpec.Listener) -> HostPort? {
+    let pod = inputs.rollout?.fallback.stored.template["spec"] ?? [:]
+    return ProgLogSpec.Listener.addresses(in: pod).first { $0.name == listener.name }?.address
+  }
+
+  /// A node port that is the port of `oneAddress` changes when that does.
+  private func nodePort(of listener: ProgLogSpec.Listener) -> Int64? {
+    guard let port = address(of: listener).map({ Int64($0.port) }), ProgLogSpec.ExternalKafka.nodePorts.contains(port),
+      listener.nodePort == listener.oneAddress.map({ Int64($0.port) })
+    else { return listener.nodePort }
+    return port
+  }
+
+  private func serviceHost(of listener: ProgLogSpec.Listener) -> String {
+    "\(Names.listenerService(name, listener.name)).\(identity.namespace).svc"
+  }
+
+  /// The hosts that a listener's clients connect to.
+  func hosts(of listener: ProgLogSpec.Listener) -> [String] {
+    listener.oneAddress.map { [$0.host] }
+      ?? [serviceHost(of: listener)] + (0..<spec.servers).map { Names.memberHost(name, $0, in: identity.namespace) }
   }
 
   var listenerStatuses: [StatusObject<LogSchema.Listener>]? {

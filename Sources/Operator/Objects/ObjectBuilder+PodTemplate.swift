@@ -31,6 +31,28 @@ extension ObjectBuilder {
     return ["metadata": ["labels": .object(labels), "annotations": .object(annotations)], "spec": pod]
   }
 
+  /// Adds what lets pods of two templates run side by side: a mark by which a rollout tells them apart, and a copy of
+  /// their settings, which a server would otherwise take from the ConfigMap that all share.
+  func marked(_ template: JSONValue) -> JSONValue {
+    var marked = template
+    marked["metadata"]?["labels"]?[Names.templateLabel] = .string(Fingerprint(template).text)
+    marked["metadata"]?["annotations"]?[Names.settingsAnnotation] = .string(settingsText)
+    let file: JSONValue = [
+      "path": .string(Names.configurationFile),
+      "fieldRef": ["fieldPath": .string("metadata.annotations['\(Names.settingsAnnotation)']")],
+    ]
+    let volume: JSONValue = ["name": .string(Names.settingsVolume), "downwardAPI": ["items": [file]]]
+    let mount: JSONValue = [
+      "name": .string(Names.settingsVolume), "mountPath": .string(Names.settingsDirectory), "readOnly": true,
+    ]
+    var containers = template[path: "spec", "containers"]?.array ?? []
+    containers[0]["args"] = [.string("--config-file=\(Names.settingsDirectory)/\(Names.configurationFile)")]
+    containers[0]["volumeMounts"] = .array((containers[0]["volumeMounts"]?.array ?? []) + [mount])
+    marked["spec"]?["containers"] = .array(containers)
+    marked["spec"]?["volumes"] = .array((template[path: "spec", "volumes"]?.array ?? []) + [volume])
+    return marked
+  }
+
   /// The restricted Pod Security standard, with the spec's fields laid over it; one that is empty there is left out, for clusters that
   /// choose users and groups themselves. `null` says the same, but `kubectl apply` keeps it to itself.
   var podSecurityContext: JSONValue {

@@ -31,11 +31,11 @@ extension ObjectBuilder {
   }
 
   /// Derives the readers' template from the stored one, so that they follow its rollouts and what admission changed.
-  func readerTemplate(from statefulSet: KubernetesObject) -> JSONValue {
-    // Release 0.5.0 recorded none.
-    let recorded = statefulSet.annotations[Names.readerPodsAnnotation]
+  func readerTemplate(from stored: StoredTemplate) -> JSONValue {
+    // A template from before the first reader has none.
+    let recorded = stored.annotations[Names.readerPodsAnnotation]
     let changes = recorded.flatMap { try? CheckedJSON.decode(JSONValue.self, from: Data($0.utf8)) } ?? readerChanges
-    var template = statefulSet.spec["template"] ?? [:]
+    var template = stored.template
     var pod = template["spec"] ?? [:]
     for (field, value) in changes["pod"]?.object ?? [:] { pod[field] = value == .null ? .none : .some(value) }
     if let server = changes["server"] {
@@ -44,7 +44,14 @@ extension ObjectBuilder {
     template["spec"] = pod
     let revision = Fingerprint(template).text
     template["metadata"]?["labels"]?[Names.revisionLabel] = .string(revision)
+    template["metadata"]?["labels"]?[Names.templateLabel] = marks(of: stored).reader.map { .string($0) }
     return template
+  }
+
+  func marks(of stored: StoredTemplate) -> StoredTemplate.Marks {
+    guard spec.readers > 0 || inputs.hasReaderPods else { return StoredTemplate.Marks(voter: stored.mark) }
+    let changes = stored.annotations[Names.readerPodsAnnotation] ?? readerChanges.canonicalJSON
+    return StoredTemplate.Marks(voter: stored.mark, reader: stored.mark.map { Fingerprint($0 + changes).text })
   }
 
   private static func isThreads(_ variable: JSONValue) -> Bool { variable["name"]?.string == ioThreadsVariable }
@@ -58,7 +65,7 @@ extension ObjectBuilder {
   }
 
   func readerPod(_ ordinal: Int, of statefulSet: KubernetesObject, owner: JSONValue) -> DesiredObject {
-    var pod = PodTrial.pod(ordinal, of: statefulSet, template: readerTemplate(from: statefulSet))
+    var pod = PodTrial.pod(ordinal, of: statefulSet, template: readerTemplate(from: StoredTemplate(of: statefulSet)))
     pod.content["metadata"]?["labels"]?[Names.podNameLabel] = .string(Names.pod(name, ordinal))
     pod.content["metadata"]?["labels"]?[Names.podIndexLabel] = .string("\(ordinal)")
     pod.content["metadata"]?["ownerReferences"] = [owner]

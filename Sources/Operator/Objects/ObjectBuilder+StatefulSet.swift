@@ -15,12 +15,12 @@ extension ObjectBuilder {
     // The templates as stored carry the server's defaults; fingerprinting them would tell a change where none is.
     desired.object.content["spec"]?["volumeClaimTemplates"] =
       existing?.spec["volumeClaimTemplates"] ?? [claimTemplate()]
-    let applied = desired.object.annotations[Names.appliedAnnotation]
-    if inputs.isInTurn || existing?.annotations[Names.rolloutAnnotation] == applied {
-      desired.annotate(Names.rolloutAnnotation, applied)
+    let wanted = inputs.rollout?.wanted.applied ?? desired.object.annotations[Names.appliedAnnotation]
+    if inputs.isInTurn || existing?.annotations[Names.rolloutAnnotation] == wanted {
+      desired.annotate(Names.rolloutAnnotation, wanted)
     }
-    desired.annotate(Names.fallbackAnnotation, fallback(toRecordFor: applied)?.digest)
-    if let kept = takenBack?.stored ?? (inputs.isTemplateKept ? existing.map(StoredTemplate.init) : nil) {
+    desired.annotate(Names.fallbackAnnotation, inputs.rollout?.fallback.digest)
+    if let kept = inputs.rollout?.keptTemplate ?? (inputs.isTemplateKept ? existing.map(StoredTemplate.init) : nil) {
       desired.object.content["spec"]?["template"] = kept.template
       // With these it is still seen that another template is wanted.
       for name in StoredTemplate.annotationNames { desired.annotate(name, kept.annotations[name]) }
@@ -28,30 +28,32 @@ extension ObjectBuilder {
     return desired
   }
 
-  /// The fingerprint of the StatefulSet that the spec asks for.
-  var templateFingerprint: String? { statefulSetOfSpec().object.annotations[Names.appliedAnnotation] }
-
-  /// The fallback, if it is in force instead of the spec's template.
-  var takenBack: Fallback? { inputs.isTakenBack ? inputs.fallback : nil }
-
-  /// Returns the fallback for as long as another template is wanted.
-  func fallback(toRecordFor wanted: @autoclosure () -> String?) -> Fallback? {
-    inputs.fallback.flatMap { inputs.isTakenBack || $0.stored.applied != wanted() ? $0 : nil }
-  }
+  /// The template that the spec asks for.
+  var wantedTemplate: StoredTemplate { StoredTemplate(of: statefulSetOfSpec().object) }
 
   private func statefulSetOfSpec() -> DesiredObject {
     var annotations = [Names.tlsModeAnnotation: inputs.tlsMode.rawValue]
     if spec.readers > 0 || inputs.hasReaderPods {
       annotations[Names.readerPodsAnnotation] = readerChanges.canonicalJSON
     }
-    let spec: JSONValue = [
-      "serviceName": .string(Names.headlessService(name)),
-      "podManagementPolicy": "Parallel",
-      "updateStrategy": ["type": "OnDelete"],
-      "selector": ["matchLabels": .object(Names.selector(name))],
-      "template": podTemplate(),
-    ]
-    return object(.statefulSet, Names.statefulSet(name), .server, annotations: annotations, body: ["spec": spec])
+    func statefulSet(with template: JSONValue) -> DesiredObject {
+      let spec: JSONValue = [
+        "serviceName": .string(Names.headlessService(name)),
+        "podManagementPolicy": "Parallel",
+        "updateStrategy": ["type": "OnDelete"],
+        "selector": ["matchLabels": .object(Names.selector(name))],
+        "template": template,
+      ]
+      return object(.statefulSet, Names.statefulSet(name), .server, annotations: annotations, body: ["spec": spec])
+    }
+    let template = podTemplate()
+    if inputs.isTemplateUnmarked {
+      let unmarked = statefulSet(with: template)
+      if [nil, unmarked.object.annotations[Names.appliedAnnotation]].contains(inputs.provedTemplate) {
+        return unmarked
+      }
+    }
+    return statefulSet(with: marked(template))
   }
 }
 

@@ -1,3 +1,4 @@
+import Basics
 import KubernetesClient
 
 /// Makes the objects that a ProgLog asks for; one extension per object. Pure: the same resource
@@ -73,6 +74,8 @@ extension ObjectBuilder {
     var serviceKafkaNodePort: Int64?
     /// The names of the listeners that some pod does not have yet.
     var pendingListeners: Set<String> = []
+    /// The addresses that servers tell the clients of each listener with `oneAddress`.
+    var advertised: [String: Set<HostPort>] = [:]
     /// The version in which the API server has the routes that the spec asks for; nil: it has none, or the spec asks for none.
     var routeType: ResourceType?
     /// Whether the API server lets the operator use cert-manager's Certificates.
@@ -112,10 +115,11 @@ extension ObjectBuilder {
     /// The settings for a server that is recreated while the template is kept: an older image may not know the newest
     /// settings.
     var settingsInForce: ConfigurationFile?
-    /// The servers go back to this if a change of their pods fails.
-    var fallback: Fallback?
-    /// Whether they are to go back now.
-    var isTakenBack = false
+    /// Whether the servers run with a template that has no mark. They are not restarted just to get one.
+    var isTemplateUnmarked = false
+    /// The fingerprint of the StatefulSet with that template.
+    var provedTemplate: String?
+    var rollout: Rollout?
   }
 }
 

@@ -47,7 +47,7 @@ extension Planner {
       let pod = situation.cluster.leaderPod.flatMap({ situation.observation[.pod, $0] }),
       let set = situation.statefulSet
     else { return false }
-    return isSeen(set) && staleness(pod, situation) == nil && statefulSet(situation).isEmpty
+    return set.isSeenByController && staleness(pod, situation) == nil && statefulSet(situation).isEmpty
   }
 
   /// Refuses a spec with which the servers could not reach records that are only in object storage. Another `url` is no such change:

@@ -7,21 +7,24 @@ extension Planner {
   func disruptions(_ situation: Situation, isTemplateSettled: Bool, canRepair: Bool = true) -> [Step] {
     guard situation.statefulSet != nil, !situation.spec.isHibernated else { return [] }
     let membership = membership(situation)
-    let repairs = canRepair ? repairs(situation) + remounts(situation) : []
-    let rolls = isTemplateSettled ? rolls(situation) : []
+    // The try of a pod is given up unless the plan has its restart, also while the template is being changed for it.
+    let isOpening = situation.rollout?.isOpening == true
+    let repairs = canRepair || isOpening ? repairs(situation) + remounts(situation) : []
+    let rolls = isTemplateSettled || isOpening ? rolls(situation) : []
     let replacement = isTemplateSettled ? replacement(situation) : []
     let goingOrComing = goingOrComing(situation)
     var blocker: String?
     var result: [Step] = []
     for step in leadership(situation) + memberReplacements(situation) + repairs + membership + replacement {
       let needsClaim = [.memberReplaced, .claimDeleted].contains(step.reason) && situation.isClaimTemplateBehind
-      let step = heldBack(
-        step, by: needsClaim ? "the claim template must match the other claims first" : nil)
-      result.append(heldBack(step, by: blocker))
+      var step = heldBack(step, by: needsClaim ? "the claim template must match the other claims first" : nil)
+      step = heldBack(step, by: settlingServer(disturbedBy: step, situation))
+      var held = heldBack(step, by: blocker)
       // A restart waits for another restart; members may change while a new server's pod starts.
-      if case .restart = step.action, let other = goingOrComing.leaving {
-        result[result.count - 1] = heldBack(result[result.count - 1], by: "one at a time: Pod \(other) first")
+      if case .restart = step.action, let other = goingOrComing.leaving, !situation.isReturning(step.object.name) {
+        held = heldBack(held, by: "one at a time: Pod \(other) first")
       }
+      result.append(held)
       if blocksOthers(step) { blocker = blocker ?? "one at a time: \(step.title) first" }
     }
     for step in rolls {
@@ -29,10 +32,20 @@ extension Planner {
       let away = goingOrComing.all.first { name in
         name != step.object.name || situation.observation[.pod, name].map(situation.lacksKubelet) == true
       }
-      result.append(heldBack(step, by: blocker ?? away.map { "one at a time: Pod \($0) must be ready first" }))
+      let turn = away.map { "one at a time: Pod \($0) must be ready first" }
+      result.append(heldBack(step, by: blocker ?? turn ?? situation.changeInProof(beside: step.object.name)))
       if blocksOthers(step) { blocker = blocker ?? "one at a time: \(step.title) first" }
     }
-    return result
+    return result.map { asTry($0, isTemplateSettled: isTemplateSettled, situation) }
+  }
+
+  /// Stopping another server would end a try. That is put off only while the try has an end in sight.
+  private func settlingServer(disturbedBy step: Step, _ situation: Situation) -> String? {
+    guard [.memberReplaced, .storageReplaced, .resizePending, .claimDeleted].contains(step.reason),
+      case .proving(let current) = situation.rollout?.phase, let name = current.pod,
+      situation.observation[.pod, name]?.isReady == true
+    else { return nil }
+    return "one at a time: Pod \(name) must prove the change first"
   }
 
   func heldBack(_ step: Step, by blocker: String?) -> Step {

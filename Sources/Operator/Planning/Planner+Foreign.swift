@@ -8,6 +8,12 @@ extension Planner {
     var references = situation.builder.foreignSecrets
     if let name = spec.acl.configMap { references.append(ObjectReference(type: .configMap, name: name)) }
     if let name = spec.kafka.usersSecret { references.append(ObjectReference(type: .secret, name: name)) }
+    if situation.ordinals.contains(where: { mayStop($0, situation) }) { references += situation.sourcesOfNextPod }
+    if let rollout = situation.rollout {
+      references += rollout.fallback.stored.sources.subtracting(rollout.wanted.sources)
+    }
+    let trying = observation.status.rollout?.awaited?.pod.flatMap(situation.ordinal(of:))
+    if let volume = trying.flatMap(situation.volumeReference) { references.append(volume) }
     if observation.capabilities.hasPodMonitors {
       references.append(ObjectReference(type: .podMonitor, name: Names.podMonitor(observation.resource.name)))
     }

@@ -1,3 +1,4 @@
+import Basics
 import KubernetesClient
 import ProgLogClient
 
@@ -12,9 +13,16 @@ extension Planner {
     return Set(pending.map(\.name))
   }
 
-  /// Reports servers that were started with a listener, and do not serve it as the spec asks.
+  static func advertisedAddresses(_ spec: ProgLogSpec, _ observation: Observation) -> [String: Set<HostPort>] {
+    guard !spec.kafka.listeners.isEmpty else { return [:] }
+    let addresses = observation.pods.flatMap { ProgLogSpec.Listener.addresses(in: $0.spec) }
+    return addresses.reduce(into: [:]) { $0[$1.name, default: []].insert($1.address) }
+  }
+
+  /// Reports each listener whose published address would not work for a client.
   func listeners(_ situation: Situation) -> [Step] {
-    situation.spec.kafka.listeners.compactMap { listener in
+    guard !situation.spec.isHibernated else { return [] }
+    return situation.spec.kafka.listeners.compactMap { listener in
       func pods(whose key: String, is value: String?) -> String? {
         let names = situation.observation.pods.filter(listener.isIn).map(\.name).filter { pod in
           situation.cluster.reports[pod].map { $0.settings[key] == value } ?? false
@@ -28,14 +36,37 @@ extension Planner {
             "the listener \(listener.name) waits for \(old), whose release of logd ignores spec.kafka.listeners; "
             + "use a newer image, or remove the listener")
       }
-      guard let certificate = listener.certificate,
+      if let step = address(of: listener, situation) { return step }
+      guard let certificate = situation.ownCertificate(of: listener) else { return nil }
+      let fault = fault(of: certificate, situation)
+      guard fault?.reason != .externalCertificateInvalid,
         let lacking = pods(whose: "kafka-\(listener.name)-certificate", is: "missing")
-      else { return nil }
+      else { return fault }
+      return pending(
+        .externalCertificatePending, progLog(situation),
+        because: "the listener \(listener.name) has not loaded \(certificate.secret) in \(lacking) yet; if that takes "
+          + "more than two minutes, their logs say why")
+    }
+  }
+
+  private func address(of listener: ProgLogSpec.Listener, _ situation: Situation) -> Step? {
+    let reference = ObjectReference(type: .service, name: Names.listenerService(situation.name, listener.name))
+    guard let address = situation.builder.address(of: listener), let service = situation.observation.objects[reference]
+    else { return nil }
+    let field = "oneAddress of the listener \(listener.name)"
+    switch listener.kind {
+    case .internal: return nil
+    case .nodePort:
+      return wrongNodePort(address, service.spec["ports"]?.array?.first?["nodePort"]?.integer, in: field, situation)
+    case .loadBalancer:
+      let hosts = ClientAddress.loadBalancers(of: service)
+      if hosts.isEmpty {
+        return pending(.addressPending, reference, because: "no load balancer has given it an address")
+      }
+      guard hosts.contains(address.host), address.port != listener.port else { return nil }
       return refuse(
-        .externalCertificateInvalid, progLog(situation),
-        because: "the listener \(listener.name) presents the servers' own certificates in \(lacking); Secret "
-          + "\(certificate.secret) must hold \(certificate.chain) and \(certificate.key), and takes a minute to reach the pods"
-      )
+        .addressInvalid, reference,
+        because: "its load balancer has the port \(listener.port), but clients are told \(address): correct \(field)")
     }
   }
 }

@@ -9,13 +9,40 @@ extension Planner {
   /// Obstacles for clients outside the cluster, beyond Services without an address.
   func outside(_ situation: Situation) -> [Step] {
     let addresses = situation.spec.externalKafka.hasOneAddress ? oneAddress(situation) : brokerAddresses(situation)
-    return addresses + routes(situation) + externalCertificate(situation) + listeners(situation)
+    return addresses + nodePorts(situation) + routes(situation) + externalCertificate(situation) + listeners(situation)
   }
 
   /// The objects that these steps depend on, and that no cache holds.
-  func outsideReferences(_ situation: Situation) -> [ObjectReference] {
-    let secret = situation.builder.externalCertificateSecret.map { ObjectReference(type: .secret, name: $0) }
-    return [secret].compactMap(\.self)
+  func outsideReferences(_ situation: Situation) -> [ObjectReference] { situation.ownCertificates.map(\.secret) }
+
+  /// Refuses an address that is meant for a node port, and has another than its Service. A proxy in front of the nodes
+  /// has a host of its own, and a port outside their range.
+  func wrongNodePort(_ address: HostPort, _ nodePort: Int64?, in field: String, _ situation: Situation) -> Step? {
+    let isOfNode = situation.observation.pods.contains { $0.status["hostIP"]?.string == address.host }
+    guard let nodePort, address.port != nodePort,
+      isOfNode || ProgLogSpec.ExternalKafka.nodePorts.contains(Int64(address.port))
+    else { return nil }
+    return refuse(
+      .addressInvalid, progLog(situation),
+      because: "clients are told \(address), but the Service's node port is \(nodePort): make \(field) and the node "
+        + "port agree")
+  }
+
+  private func nodePorts(_ situation: Situation) -> [Step] {
+    let builder = situation.builder
+    let field = "the port in spec.kafka.external"
+    guard situation.spec.externalKafka.route == nil else { return [] }
+    var addresses: [(HostPort?, Int64?)] = []
+    if situation.spec.service.type == .nodePort {
+      addresses.append((builder.externalBootstrap, builder.inputs.serviceKafkaNodePort))
+    }
+    if situation.spec.access.common.type == .nodePort, !situation.spec.externalKafka.hasOneAddress {
+      addresses += builder.externalBrokers.map { ($0.address, builder.inputs.addresses[$0.pod]?.kafkaPort) }
+    }
+    let wrong = addresses.compactMap { address, port in
+      address.flatMap { wrongNodePort($0, port, in: field, situation) }
+    }
+    return Array(wrong.prefix(1))
   }
 
   /// The load balancer may pick any server.

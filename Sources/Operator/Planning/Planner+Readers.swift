@@ -14,7 +14,10 @@ extension Planner {
     return situation.ordinals.compactMap { ordinal in
       let isReader = ordinal >= least && situation.wanted.contains(ordinal) && !situation.spec.isHibernated
       guard let pod = situation.pod(ordinal) else {
-        return isReader && ordinal >= size && size > 0 && canCreate ? createReader(ordinal, situation) : nil
+        // It would get the template that is meant for the try of another server.
+        let isOthersTry = situation.rollout.map { $0.isOpening && $0.currentTry?.pod != situation.podName(ordinal) }
+        guard isReader, ordinal >= size, size > 0, canCreate, isOthersTry != true else { return nil }
+        return createReader(ordinal, situation)
       }
       guard pod.isInReaderSet else {
         guard isReader, ordinal == size - 1, situation.isReader(pod.name) || situation.hasLeftCluster(ordinal),
@@ -82,9 +85,9 @@ extension Situation {
   }
 
   /// The template of a server's next pod, if that will not be the StatefulSet's.
-  func readerTemplate(_ ordinal: Int) -> JSONValue? {
+  func readerTemplate(_ ordinal: Int, from stored: StoredTemplate? = nil) -> JSONValue? {
     guard let statefulSet, !voting.contains(ordinal), pod(ordinal)?.isInReaderSet == true else { return .none }
-    return builder.readerTemplate(from: statefulSet)
+    return builder.readerTemplate(from: stored ?? StoredTemplate(of: statefulSet))
   }
 
   fileprivate var readerOwner: JSONValue? {

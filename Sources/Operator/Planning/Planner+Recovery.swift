@@ -133,6 +133,7 @@ extension Situation {
   fileprivate func whyReturning(_ ordinal: Int) -> String? {
     let name = podName(ordinal)
     guard let pod = observation[.pod, name] else { return "Pod \(name) is yet to be created" }
+    if canGetFormerTemplate(pod) { return "Pod \(name) is down with a change that can be taken back" }
     let ready = pod.condition("Ready")
     // Kubernetes writes there until when it has to be gone. On a node that is not heard of (`Unknown`) nothing ends it.
     let isStuck = ready?["status"]?.string == "Unknown" || lacksKubelet(pod)

@@ -6,9 +6,10 @@ extension Planner {
     guard !observation.refusals.isEmpty || observation.podRefusal != nil else { return steps }
     let refused = steps.filter { observation.refusals[$0.action] != nil }
     return steps.map { step in
-      guard step.isExecutable else { return step }
+      guard step.isExecutable || step.triesChange else { return step }
       var step = step
       if case .restart = step.action, let words = observation.podRefusal {
+        step.triesChange = false
         step.refusal = "its new pod would be rejected: \(words)"
         step.heldBackBy = "Kubernetes must accept a pod with the new template"
       } else if let words = observation.refusals[step.action] {
@@ -26,14 +27,21 @@ extension Planner {
   /// How long the StatefulSet's controller has to make its pods before somebody asks why it does not. In seconds.
   private static let podGrace: Int64 = 5
 
-  /// The ordinal of a server that needs a new pod: one that is about to be stopped for it, or one that has none.
-  func podToTry(_ steps: [Step], _ situation: Situation) -> Int? {
+  /// A server that needs a new pod, because it is about to be stopped or has none, and that pod's template unless it is
+  /// the StatefulSet's.
+  func podToTry(_ steps: [Step], _ situation: Situation) -> (ordinal: Int, template: JSONValue?)? {
     guard let statefulSet = situation.statefulSet, !statefulSet.isBeingDeleted else { return nil }
-    let stopped = steps.first { step in if case .restart = step.action { step.isExecutable } else { false } }
-    if let stopped { return situation.ordinal(of: stopped.object.name) }
-    let age = statefulSet.creationTime.flatMap(OperatorClock.seconds(of:)).map { situation.observation.time - $0 }
+    let stopped = steps.first { if case .restart = $0.action { $0.isExecutable || $0.triesChange } else { false } }
+    if let stopped, let ordinal = situation.ordinal(of: stopped.object.name) {
+      let wanted = stopped.triesChange ? situation.rollout?.wanted : nil
+      return (ordinal, situation.readerTemplate(ordinal, from: wanted) ?? wanted?.template)
+    }
+    let age = statefulSet.creationSeconds.map { situation.observation.time - $0 }
     guard age.map({ $0 >= Self.podGrace }) ?? true else { return nil }
-    return (0..<(situation.currentReplicas ?? 0)).first { situation.observation[.pod, situation.podName($0)] == nil }
+    let missing = (0..<(situation.currentReplicas ?? 0)).first {
+      situation.observation[.pod, situation.podName($0)] == nil
+    }
+    return missing.map { ($0, .none) }
   }
 }
 

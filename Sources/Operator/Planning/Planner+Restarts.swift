@@ -18,8 +18,11 @@ extension Planner {
       restart(pod, .claimDeleted, asSeen: false, because: "its claim was deleted, and no records depend on it")
     }
       + stale.compactMap { pod in
-        let why = hasNoClaim(pod, situation) ? "its claim is gone, and no new one is made" : staleness(pod, situation)
-        return why.map { blockedRestart(pod, situation) ?? repair(pod, $0, situation) }
+        guard situation.isStuck(pod) || situation.mayTryChange(pod) && staleness(pod, situation) != nil else {
+          return nil
+        }
+        let why = situation.hasNoClaim(pod) ? "its claim is gone, and no new one is made" : staleness(pod, situation)
+        return blockedRestart(pod, situation) ?? repair(pod, why ?? Self.olderTemplate, situation)
       }
   }
 
@@ -32,9 +35,11 @@ extension Planner {
       step.heldBackBy = "its leader still hears from it: a quorum of the other voters must be caught up"
     } else if let follower = cluster.follower(of: pod.name) {
       step.heldBackBy = "\(follower) follows it as its leader"
+    } else if situation.isReturning(pod.name) {
+      return step
     } else if let other = coming(situation), other != pod.name {
       step.heldBackBy = "one at a time: Pod \(other) must come up first"
-    } else if isRunning(pod), let other = changedLately(situation) {
+    } else if pod.isServerRunning, let other = changedLately(situation) {
       step.heldBackBy =
         "it is running, and an election may be in progress: Pod \(other) changed less than \(Self.electionGrace) s ago"
     }
@@ -45,18 +50,10 @@ extension Planner {
   /// would have been elected among those that run, and it ready then. In seconds; elections and probes take less than ten.
   static let electionGrace: Int64 = 30
 
-  /// Whether a server runs in the pod as far as its kubelet knows; one whose container waits, say for an image, does not.
-  private func isRunning(_ pod: KubernetesObject) -> Bool {
-    guard pod.status["phase"]?.string == "Running" else { return false }
-    guard let containers = pod.status["containerStatuses"]?.array else { return true }
-    // Not what somebody runs beside it.
-    return containers.contains { Self.isServer($0) && $0[path: "state", "running"] != nil }
-  }
-
   /// A pod that runs and became ready, or ceased to be, a short while ago.
   private func changedLately(_ situation: Situation) -> String? {
     situation.observation.pods.first { pod in
-      guard isRunning(pod), let time = pod.readinessChange else { return false }
+      guard pod.isServerRunning, let time = pod.readinessChange else { return false }
       return situation.observation.time - time < Self.electionGrace
     }?.name
   }
@@ -68,15 +65,6 @@ extension Planner {
       return !pod.isReady && situation.cluster.reports[pod.name] == nil && staleness(pod, situation) == nil
         && pod.condition("PodScheduled")?["status"]?.string != "False" && !situation.lacksKubelet(pod)
     }.map(situation.podName)
-  }
-
-  /// Whether a pod waits for a claim that never comes: many versions of the StatefulSet controller make claims along with pods only, and
-  /// this one was made while the old claim was going (cloudnative-pg#10985).
-  private func hasNoClaim(_ pod: KubernetesObject, _ situation: Situation) -> Bool {
-    guard pod.condition("PodScheduled")?["reason"]?.string == "Unschedulable",
-      let ordinal = situation.ordinal(of: pod.name)
-    else { return false }
-    return situation.observation[.persistentVolumeClaim, Names.claim(situation.name, ordinal)] == nil
   }
 
   /// Pods of an older template that answer: unready ones, learners, followers, then the leader once another leads.
@@ -109,29 +97,33 @@ extension Planner {
     guard let obstacle = situation.obstacle(toRestarting: ordinal) else { return nil }
     return refuse(
       .restartBlocked, situation.reference(pod: ordinal),
-      because: "it keeps its older template, because \(obstacle). To try it anyway, for example with an autoscaler, "
-        + "delete the pod while all others are ready")
+      because: "it keeps its older template, because \(obstacle). To try it anyway, for example with an autoscaler: "
+        + "kubectl -n \(pod.namespace) annotate pod \(pod.name) \(Names.restartAnywayAnnotation)=true")
   }
 
   /// Why a pod must be made anew, in a clause; nil when it need not, or when that cannot be told yet.
   func staleness(_ pod: KubernetesObject, _ situation: Situation) -> String? {
-    // A server that took a change well is not stopped again because another did not.
-    if situation.builder.inputs.isTakenBack, pod.isReady { return nil }
-    if pod.isInReaderSet {
-      let template = situation.ordinal(of: pod.name).flatMap(situation.readerTemplate)
-      guard let wanted = template?[path: "metadata", "labels", Names.revisionLabel]?.string else { return nil }
-      return pod.labels[Names.revisionLabel] == wanted ? nil : "it was not created from the readers' current template"
+    guard let rollout = situation.rollout, rollout.isAdvancing else {
+      guard situation.hasOtherRevision(pod) else { return nil }
+      return situation.rollout?.failure == nil ? Self.olderTemplate : "it has the change that is taken back"
     }
-    guard let statefulSet = situation.statefulSet, isSeen(statefulSet),
-      let wanted = statefulSet.status["updateRevision"]?.string, pod.labels[Names.revisionLabel] != wanted
+    guard rollout.concerns(pod), rollout.lacksChange(pod),
+      situation.ordinal(of: pod.name).map(situation.wanted.contains) == true
     else { return nil }
-    return "it was created from an older template of the StatefulSet"
+    let spec = situation.observation.resource.spec
+    return SpecParts.changes(from: rollout.formerSpec, to: spec, ignoring: Self.fieldsBesidePods).map {
+      "\($0) changed"
+    }
+      ?? Self.olderTemplate
   }
 
-  /// Whether the StatefulSet's controller has seen its latest template; its status speaks of an older one before.
-  func isSeen(_ statefulSet: KubernetesObject) -> Bool {
-    (statefulSet.status["observedGeneration"]?.integer ?? 0) >= statefulSet.generation
-  }
+  private static let olderTemplate = "it was created from an older template"
+  /// The fields of the spec that are never the cause of a restart.
+  private static let fieldsBesidePods: Set = [
+    "replicas", "hibernated", "storage", "access", "service", "leader", "replaceAfter", "rolloutDeadline",
+    "rolloutSettlingTime", "exposeWithoutTLS", "tls", "acl", "users", "grants", "networkPolicy", "podDisruptionBudget",
+    "monitoring", "versionDelay",
+  ]
 
   func rank(_ pod: String, _ ordinal: Int, _ cluster: ClusterState) -> Int {
     if cluster.leaderPod == pod { return 1000 }
@@ -166,5 +158,48 @@ extension Planner {
     return Step(
       action: .restart(onlyIf: preconditions), object: ObjectReference(type: .pod, name: pod.name), reason: reason,
       because: because)
+  }
+}
+
+extension Situation {
+  /// Whether a pod is not what the StatefulSet's template would give now; false while that cannot be told yet.
+  func hasOtherRevision(_ pod: KubernetesObject) -> Bool {
+    guard let statefulSet else { return false }
+    let wanted =
+      pod.isInReaderSet
+      ? ordinal(of: pod.name).flatMap { readerTemplate($0) }?[path: "metadata", "labels", Names.revisionLabel]
+      : statefulSet.isSeenByController ? statefulSet.status["updateRevision"] : .none
+    return wanted?.string.map { $0 != pod.labels[Names.revisionLabel] } ?? false
+  }
+
+  /// Whether a pod that is down needs a restart, even if that does not bring it a rollout's change.
+  func isStuck(_ pod: KubernetesObject) -> Bool {
+    if hasNoClaim(pod) { return true }
+    guard let rollout, rollout.isAdvancing else { return hasOtherRevision(pod) }
+    return !rollout.isOpening && !rollout.hasChange(pod) && hasOtherRevision(pod)
+  }
+
+  /// Whether a pod waits for a claim that never comes: many versions of the StatefulSet controller make claims along with pods only, and
+  /// this one was made while the old claim was going (cloudnative-pg#10985).
+  fileprivate func hasNoClaim(_ pod: KubernetesObject) -> Bool {
+    guard pod.condition("PodScheduled")?["reason"]?.string == "Unschedulable", let ordinal = ordinal(of: pod.name)
+    else {
+      return false
+    }
+    return claim(ordinal) == nil
+  }
+
+  /// Whether a pod has no server because of a change that is taken back. The log may need it, so it waits for no other.
+  func isReturning(_ name: String) -> Bool {
+    guard rollout?.failure != nil, let pod = observation[.pod, name] else { return false }
+    return !pod.isReady && !pod.isServerRunning && rollout?.hasFormerTemplate(pod) == false
+  }
+}
+
+extension KubernetesObject {
+  /// Whether a server runs in this pod as far as its kubelet knows; one whose container waits, say for an image, does not.
+  fileprivate var isServerRunning: Bool {
+    status["phase"]?.string == "Running"
+      && (status["containerStatuses"] == nil || serverStatus?[path: "state", "running"] != nil)
   }
 }

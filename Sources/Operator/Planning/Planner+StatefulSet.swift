@@ -12,12 +12,16 @@ extension Planner {
       step.reason = reason
       step.because = because
     }
-    if situation.builder.inputs.isInTurn, [.specChanged, .outdated].contains(step.reason) {
-      (step.reason, step.because) = (.operatorChanged, Self.operatorChanged)
-    }
-    if let message = situation.failedChange?.message, [.specChanged, .outdated].contains(step.reason) {
-      step.reason = .changeTakenBack
-      step.because = message
+    if [.specChanged, .outdated, .drifted].contains(step.reason) {
+      if situation.builder.inputs.isInTurn {
+        step.reason = .operatorChanged
+        step.because = Self.operatorChanged
+      } else if let rollout = situation.rollout {
+        explain(&step, by: rollout)
+      } else if step.reason == .outdated, situation.observation.status.rollout?.template != nil {
+        step.reason = .tryingChange
+        step.because = "all servers have proved the change"
+      }
     }
     if let pod = strangersPod(below: count, situation) {
       // The StatefulSet controller would fail to make its own of that name, and try again ever more rarely.
@@ -45,6 +49,8 @@ extension Planner {
     }
     if current == 0 { return (least, .waking, "spec.hibernated is false") }
     if current < least {
+      // New pods would get the template that is meant for the try of one server.
+      if situation.rollout?.isOpening == true { return (current, .specChanged, "") }
       // The StatefulSet is about to be made anew, with larger claims and all its pods.
       let haveMembersPods = (current..<max(current, situation.memberCeiling)).allSatisfy {
         situation.pod($0)?.isInReaderSet == true

@@ -16,7 +16,7 @@ extension Planner {
     var status = LogStatus(of: resource)
     // Without a valid spec what was seen last stays.
     if let valid = assessment.valid {
-      describe(valid.situation, in: &status)
+      describe(valid.situation, steps, in: &status)
       describeLeaderZone(valid.situation, steps, in: &status)
       status.certificates = valid.certificates.status?.nonEmpty
     }
@@ -86,7 +86,7 @@ extension Planner {
     return status
   }
 
-  func describe(_ situation: Situation, in status: inout LogStatus) {
+  func describe(_ situation: Situation, _ steps: [Step], in status: inout LogStatus) {
     let (builder, observation, cluster) = (situation.builder, situation.observation, situation.cluster)
     let pods = observation.pods
     status.replicas = Int64(pods.count)
@@ -117,20 +117,21 @@ extension Planner {
     describeHold(situation, in: &status)
     describeClusterVersion(situation, in: &status)
     describeRecovery(situation, in: &status)
-    describeRollout(situation, in: &status)
+    describeRollout(situation, steps, in: &status)
+    if !situation.isSpecGuessed { status.lastValidSpec = observation.resource.spec }
     situation.describeTeams(in: &status)
   }
 
   /// Returns the image that is in force: the former one for as long as a server runs it, or none runs at all.
   private func runningImage(_ situation: Situation) -> String? {
     let observation = situation.observation
-    let running = observation.pods.filter(\.isReady).compactMap { Self.serverImage($0.spec)?.string }
+    let running = observation.pods.filter(\.isReady).compactMap { $0.spec.serverImage?.string }
     if let former = observation.status.image,
       running.isEmpty && situation.builder.inputs.hasCluster || running.contains(former)
     {
       return former
     }
-    return running.first ?? observation.statefulSet?.spec[path: "template", "spec"].flatMap(Self.serverImage)?.string
+    return running.first ?? observation.statefulSet?.spec[path: "template", "spec"].flatMap(\.serverImage)?.string
   }
 
   private func ready(_ steps: [Step], _ resource: KubernetesObject, _ situation: Situation?) -> Condition {
@@ -139,7 +140,10 @@ extension Planner {
         .ready, false, "Hibernated", "spec.hibernated is true: no servers are running, and all data is kept")
     }
     // Harmless steps hinder no reader or writer; every other step that is refused or waiting does.
-    let obstacles = steps.filter { ($0.isRefused || $0.isWaiting) && !Step.Reason.harmless.contains($0.reason) }
+    // An invalid spec is one only if there is no earlier spec to go on with.
+    let obstacles = steps.filter {
+      ($0.isRefused || $0.isWaiting) && (situation == nil || !Step.Reason.harmless.contains($0.reason))
+    }
     // A refused creation is the reason why other steps wait.
     let refused = steps.first { $0.refusal != nil && $0.isCreation }
     if let step = obstacles.first(where: \.isRefused) ?? (refused == nil ? obstacles.first : nil) {
@@ -233,16 +237,16 @@ extension Step.Reason {
     .producersRefused, .volumeFull, .volumeNotGrowing, .volumeAtLimit, .serverProblem,
     .storageImmutable, .serviceImmutable, .templatePending, .tlsModeImmutable, .unknownMember, .trustSpreading,
     .userRemoved, .claimDeleted, .holdInvalid, .usersSecretMissing, .usersSecretInvalid,
-    .volumeTrial, .storageUnavailable, .archiveFailing, .addressInvalid, .routeUnsupported, .routeNotAccepted,
-    .externalCertificateInvalid, .externalCertificatePending, .zoneUnavailable, .configurationPending,
+    .volumeTrial, .storageUnavailable, .archiveFailing, .zoneUnavailable, .configurationPending,
+    .invalidSpec, .tryingChange, .certificateExpiring,
     .localBytesTooLarge, .quorumColocated, .replacementRefused, .issuerUnavailable, .certificatePending,
     .registryUnavailable, .restartBlocked, .changeTakenBack, .exposedWithoutConsent, .restoreSkipped,
   ]
 
   /// Those of them that keep a part of the spec from being applied, until a person acts.
   static let unapplied: Set<Step.Reason> = [
-    .restartBlocked, .changeTakenBack, .storageImmutable, .storageUnavailable, .serviceImmutable, .addressInvalid,
-    .routeUnsupported, .tlsModeImmutable, .restoreSkipped,
+    .restartBlocked, .changeTakenBack, .storageImmutable, .storageUnavailable, .serviceImmutable, .invalidSpec,
+    .tlsModeImmutable, .restoreSkipped,
   ]
 }
 
@@ -254,7 +258,8 @@ extension Step {
   /// See `RolloutTurns`.
   var isWaitingForTurn: Bool { reason == .operatorChanged && heldBackBy != nil }
 
-  fileprivate var isCreation: Bool { if case .create = action { true } else { false } }
+  /// Whether it creates something that the log needs, which a placeholder is not.
+  fileprivate var isCreation: Bool { if case .create = action { reason != .tryingChange } else { false } }
 
   /// For conditions: what is the matter with what.
   var sentence: String {

@@ -27,12 +27,9 @@ extension Planner {
   /// The servers' image. Without a StatefulSet it is read from the pods: the StatefulSet is recreated around them when
   /// volumes grow.
   private static func runningImage(_ observation: Observation) -> String? {
-    let pod = observation.statefulSet?.spec[path: "template", "spec"] ?? observation.pods.first?.spec
-    return pod.flatMap(serverImage)?.string
-  }
-
-  /// The image of the server's container in a pod's spec, ignoring sidecars.
-  static func serverImage(_ pod: JSONValue) -> JSONValue? {
-    pod["containers"]?.array?.first { $0["name"]?.string == Names.container }?["image"]
+    // During a rollout the StatefulSet alternates between two templates.
+    let template = Fallback(in: observation)?.stored.template ?? observation.statefulSet?.spec["template"]
+    let pod = template?["spec"] ?? observation.pods.first?.spec
+    return pod.flatMap(\.serverImage)?.string
   }
 }

@@ -36,7 +36,7 @@ struct Planner: Sendable {
     steps += userSettings(situation)
     steps += assigningCertificates(supportingObjects(contents), situation)
     steps += surplusObjects(contents)
-    steps += hold(situation)
+    steps += invalidParts(situation) + hold(situation)
     steps += servers(situation)
     steps += addresses(situation)
     steps += outside(situation)
@@ -59,7 +59,7 @@ struct Planner: Sendable {
     let canRepair = unsettled.allSatisfy { situation.observation.refusals[$0.action] != nil }
     steps += readers(situation, canCreate: canRepair)
     steps += storage(situation, isTemplateSettled: isTemplateSettled)
-    if let statefulSet = situation.statefulSet, !isSeen(statefulSet), isTemplateSettled {
+    if let statefulSet = situation.statefulSet, !statefulSet.isSeenByController, isTemplateSettled {
       steps.append(
         pending(
           .templatePending, ObjectReference(type: .statefulSet, name: statefulSet.name),
@@ -68,9 +68,11 @@ struct Planner: Sendable {
     // A volume is released on the evidence that its successor runs, so before any restart of the same pass.
     let kept = keptVolumes(situation)
     steps += kept.filter { $0.reason == .volumeReleased }
+    let report = rolloutReport(situation)
+    steps += report.filter(\.isWaiting) + placeholders(situation)
     steps += disruptions(situation, isTemplateSettled: isTemplateSettled, canRepair: canRepair)
     steps += kept.filter { $0.reason != .volumeReleased }
-    steps += takenBack(situation) + claimsAtRisk(situation) + surplusClaims(situation) + unready(situation)
+    steps += report.filter(\.isRefused) + claimsAtRisk(situation) + surplusClaims(situation) + situation.unreadyPods
     return steps + colocation(situation, beside: steps)
   }
 
@@ -82,26 +84,56 @@ struct Planner: Sendable {
     return step
   }
 
-  /// - Throws: `InvalidSpec`.
-  func situation(_ observation: Observation) throws(InvalidSpec) -> Situation {
-    try situation(observation, spec: ProgLogSpec(of: observation.resource))
+  /// Reads an observation with the parts of its spec that are valid, and the last valid values of the others.
+  /// - Parameter decode: Reads the spec of a ProgLog.
+  /// - Throws: If the spec is invalid, and no earlier one is known to go on with.
+  func situation(
+    _ observation: Observation, decode: (KubernetesObject) throws(InvalidSpec) -> ProgLogSpec = ProgLogSpec.init(of:)
+  ) throws(InvalidSpec) -> Situation {
+    let wanted = observation.resource.spec
+    var lastValid = observation.status.lastValidSpec
+    // These fields reach only the pods, which can stay as they are if nothing is known of an earlier spec.
+    let mayGuess = lastValid == nil && observation.statefulSet != nil
+    if mayGuess { lastValid = ["settings", "resources", "readerPods"].reduce(into: wanted) { $0[$1] = .none } }
+    let read = try SpecParts.read(wanted, lastValid: lastValid) { spec throws(InvalidSpec) -> Situation in
+      var valid = observation
+      valid.resource.content["spec"] = spec
+      return try self.situation(valid, spec: decode(valid.resource), isGuess: mayGuess && spec != wanted)
+    }
+    var situation = read.value
+    if situation.rollout?.failure != nil, let text = situation.rollout?.formerSpec {
+      var resource = observation.resource
+      resource.content["spec"] = text
+      if let former = try? ProgLogSpec(of: resource) {
+        let spec = try decode(situation.observation.resource).takenBack(to: former)
+        situation = try self.situation(situation.observation, spec: spec, takenBack: situation.rollout)
+      }
+    }
+    situation.specFaults = read.faults
+    situation.isSpecGuessed = mayGuess && !read.faults.isEmpty
+    return situation
   }
 
-  /// - Parameter spec: that of the observed ProgLog.
-  func situation(_ observation: Observation, spec: ProgLogSpec) throws(InvalidSpec) -> Situation {
+  /// - Parameters:
+  ///   - isGuess: Whether the spec lacks fields of the pods, which therefore keep their template.
+  ///   - takenBack: The rollout whose failure the spec already follows.
+  private func situation(
+    _ observation: Observation, spec: ProgLogSpec, isGuess: Bool = false, takenBack: Rollout? = nil
+  ) throws(InvalidSpec) -> Situation {
     let cluster = ClusterState(observation.answers)
     var builder = ObjectBuilder(identity: observation.identity, spec: spec, defaults: defaults)
-    try Self.checkRemoteRecords(builder.spec, status: observation.status)
+    if takenBack == nil { try Self.checkRemoteRecords(builder.spec, status: observation.status) }
     builder.inputs.capabilities = observation.capabilities
     builder.inputs.tlsMode = Self.tlsMode(builder.spec, observation)
     let exposure = builder.limitExposure(observation)
     builder.inputs.settingsVersion = Self.settingsVersion(builder.spec, observation)
     builder.inputs.pendingListeners = Self.pendingListeners(spec, observation)
+    builder.inputs.advertised = Self.advertisedAddresses(spec, observation)
     let present = observation.statefulSet?.spec["replicas"]?.integer.map(Int.init) ?? 0
     let draft = Situation(builder: builder, observation: observation, cluster: cluster)
     // Hibernation promises to keep everything, so what would go with its pod is replaced first.
     if draft.hasDeletedClaims, draft.currentReplicas != 0 { builder.spec.isHibernated = false }
-    try builder.checkSettings()
+    if takenBack == nil { try builder.checkSettings() }
     // The voters come first, so that the scheduler spreads them and no reader holds up the first start.
     if draft.recordedClusterID == nil, cluster.clusterIDs.isEmpty {
       builder.inputs.areReadersDeferred = spec.readers > 0
@@ -122,13 +154,17 @@ struct Planner: Sendable {
     builder.inputs.routeType = builder.spec.externalKafka.route.flatMap { observation.routeSupport[$0.kind]?.type }
     builder.inputs.hasCertificateKind = observation.certificateSupport?.type != nil
     for ordinal in builder.inputs.ordinals { builder.inputs.zones[draft.podName(ordinal)] = draft.zone(ordinal) }
-    switch observation.turn {
-    case .none: break
-    case .granted: builder.inputs.isInTurn = true
-    case .waiting:
+    builder.inputs.isInTurn = observation.turn == .granted
+    if isGuess || observation.turn != .none && observation.turn != .granted {
       builder.inputs.isTemplateKept = true
       builder.inputs.settingsInForce = Self.settingsInForce(builder.name, observation)
     }
+    let fallback = Fallback(in: observation)
+    let proved = fallback?.stored ?? observation.statefulSet.map(StoredTemplate.init)
+    builder.inputs.provedTemplate = proved?.applied
+    builder.inputs.isTemplateUnmarked =
+      proved.map { $0.mark == nil }
+      ?? (!observation.pods.isEmpty && observation.pods.allSatisfy { $0.templateMark == nil })
     builder.inputs.hasCluster = draft.recordedClusterID != nil || !cluster.clusterIDs.isEmpty
     builder.inputs.volumeSizes = volumeSizes(Situation(builder: builder, observation: observation, cluster: cluster))
     builder.inputs.attributesClass = attributesClass(draft)
@@ -145,9 +181,12 @@ struct Planner: Sendable {
     }
     builder.inputs.disruptionsAllowed = Self.disruptionsAllowed(
       builder.spec, cluster, hasClaimsAtRisk: !draft.claimsAtRisk.isEmpty)
-    let way = fallback(Situation(builder: builder, observation: observation, cluster: cluster))
-    builder.inputs.fallback = way.fallback
-    builder.inputs.isTakenBack = way.isTakenBack
+    builder.inputs.rollout =
+      takenBack ?? Rollout(Situation(builder: builder, observation: observation, cluster: cluster), recorded: fallback)
+    // An eviction would end the try, so a drain waits for it.
+    if builder.inputs.rollout?.currentTry != nil, builder.inputs.disruptionsAllowed != nil {
+      builder.inputs.disruptionsAllowed = 0
+    }
     return Situation(
       builder: builder, observation: observation, cluster: cluster, accessFault: access.fault, exposure: exposure)
   }
@@ -214,6 +253,10 @@ struct Planner: Sendable {
       because: error.description)
   }
 
+  private func invalidParts(_ situation: Situation) -> [Step] {
+    situation.specFaults.map { refuse(.invalidSpec, progLog(situation), because: $0) }
+  }
+
   /// The uid of an earlier ProgLog of our name that owns the object, which the garbage collector will remove.
   func predecessor(of object: KubernetesObject, _ identity: Identity) -> String? {
     let owners = object.metadata["ownerReferences"]?.array ?? []
@@ -238,13 +281,15 @@ struct Planner: Sendable {
     let annotation = Names.appliedAnnotation
     if observed.annotations[annotation] != desired.object.annotations[annotation] {
       let resource = observation.resource
-      let forSpec = Step(
+      var forSpec = Step(
         action: .change(desired), object: desired.reference, reason: .specChanged, because: "the spec changed")
       // A step that has to wait keeps its reason.
-      let isPlanned = (observation.status.plan ?? []).contains {
-        $0.step == forSpec.status.step && $0.reason == forSpec.status.reason
+      let planned = observation.status.plan?.first { $0.step == forSpec.title && $0.hasReason(.specChanged) }
+      if planned != nil || observation.status.observedGeneration != resource.generation {
+        let fields = SpecParts.changes(from: observation.status.lastValidSpec, to: resource.spec)
+        forSpec.because = fields.map { "\($0) changed" } ?? planned?.because ?? forSpec.because
+        return forSpec
       }
-      if isPlanned || observation.status.observedGeneration != resource.generation { return forSpec }
       // Members, addresses, teams' resources or the operator itself have changed.
       var body = desired.object.content
       body["metadata"] = .none

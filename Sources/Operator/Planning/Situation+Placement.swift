@@ -50,14 +50,16 @@ extension Situation {
   /// The placement of a server's next pod. It is not the spec's while a change is taken back.
   func nextPod(_ ordinal: Int) -> ProgLogSpec.PodSettings {
     var settings = spec.pods(of: ordinal)
-    if let former = builder.takenBack?.stored.template {
+    if let rollout, rollout.failure != nil {
+      let former = rollout.fallback.stored.template
       settings = .init(placing: (readerTemplate(ordinal) ?? former)["spec"] ?? [:])
     } else if settings.topologySpreadConstraints != .none {
       settings.topologySpreadConstraints =
         builder.placement(ofReader: !voting.contains(ordinal))["topologySpreadConstraints"]
     }
     // Admission may add tolerations to each pod, which only the present pod shows. Those of its template do not last.
-    let former = builder.inputs.fallback?.stored.template[path: "spec", "tolerations"]?.array ?? []
+    let former =
+      (rollout?.fallback.stored.template ?? statefulSet?.spec["template"])?[path: "spec", "tolerations"]?.array ?? []
     let added = (pod(ordinal)?.spec["tolerations"]?.array ?? []).filter { !former.contains($0) }
     settings.tolerations = .array((settings.tolerations?.array ?? []) + added)
     return settings

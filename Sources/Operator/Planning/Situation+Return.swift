@@ -10,6 +10,10 @@ extension Situation {
 
   /// Why a server must not be stopped, with the remedy.
   func obstacle(toRestarting ordinal: Int) -> String? {
+    if pod(ordinal)?.annotations[Names.restartAnywayAnnotation] == "true" { return nil }
+    if !observation.absent.isEmpty, let missing = sourcesOfNextPod.first(where: observation.absent.contains) {
+      return "its new pod needs \(missing), which does not exist: create it, or correct the spec"
+    }
     // The log is down while its only voter is tried, so a failure that can be foreseen is not waited for.
     if !canGoBack(ordinal) || voting == ordinal..<ordinal + 1 { return obstacle(toReturning: ordinal) }
     // A move to other nodes is a change of the spec and then a replacement, which needs all other servers.
@@ -25,6 +29,12 @@ extension Situation {
         && !isCrowded(ordinal, at: Place(other), comparedTo: place(ordinal))
     }
     return hasAlternative ? nil : obstacle(on: node, withVolume: true)
+  }
+
+  /// The ConfigMaps and Secrets that a pod needs if it is restarted now.
+  var sourcesOfNextPod: [ObjectReference] {
+    let stored = rollout.flatMap { $0.isAdvancing ? $0.wanted : nil } ?? statefulSet.map(StoredTemplate.init)
+    return (stored?.sources ?? []).sorted { $0.description < $1.description }
   }
 
   /// Why a server's next pod might find no node, with the remedy.
@@ -48,7 +58,7 @@ extension Situation {
 
   /// After a move that was given up halfway, the former template is for other nodes than some servers have.
   private func canGoBack(_ ordinal: Int) -> Bool {
-    guard hasWayBack, let former = builder.inputs.fallback?.stored.template["spec"] else { return false }
+    guard let rollout, rollout.isAdvancing, let former = rollout.fallback.stored.template["spec"] else { return false }
     let node = nodeName(ordinal).flatMap { observation.nodes[$0] }
     return !voting.contains(ordinal) || node?.isSelected(by: .init(placing: former)) != false
   }
@@ -64,7 +74,7 @@ extension ProgLogSpec.PodSettings {
   /// The fields of a pod's spec that decide where it can run.
   init(placing pod: JSONValue) {
     self.init()
-    let server = pod["containers"]?.array?.first(where: Planner.isServer)
+    let server = pod["containers"]?.array?.first(where: \.isServer)
     resources.requests = (server?[path: "resources", "requests"]?.object ?? [:]).compactMapValues(\.string)
     resources.limits = (server?[path: "resources", "limits"]?.object ?? [:]).compactMapValues(\.string)
     nodeSelector = (pod["nodeSelector"]?.object ?? [:]).compactMapValues(\.string)

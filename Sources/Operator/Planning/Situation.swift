@@ -10,6 +10,10 @@ struct Situation {
   var accessFault: AccessFault?
   /// Nil if the servers have TLS.
   var exposure: Exposure?
+  /// A sentence about each invalid part of the spec. The resource in `observation` has their last valid values.
+  var specFaults: [String] = []
+  /// Whether such a value is unknown, and left out.
+  var isSpecGuessed = false
 
   enum AccessFault: Hashable {
     /// It is not there, or lacks a file.

@@ -37,7 +37,7 @@ extension KubernetesObject {
     if let name = named?["name"]?.string {
       return ObjectKey(namespace: named?["namespace"]?.string ?? namespace, name: name)
     }
-    return labels[Names.instanceLabel].map {
+    return (labels[Names.instanceLabel] ?? labels[Names.placeholderLabel]).map {
       ObjectKey(namespace: labels[Names.logNamespaceLabel] ?? namespace, name: $0)
     }
   }

@@ -40,6 +40,7 @@ struct Observer: Sendable {
     }
     try await readNodes(outline, planner, in: &observation)
     try await readVolumes(outline, planner, in: &observation)
+    try await readWarnings(in: &observation)
     observation.record(await ask(observation, credentials(outline.builder, observation)))
     let assessment = planner.assess(observation)
     guard let valid = assessment.valid, try await lookUp(planner.needed(valid), in: &observation) else {
@@ -86,6 +87,24 @@ struct Observer: Sendable {
     }
     endpoint.clusterID = observation.answers[name]?.report?.clusterID
     return endpoint
+  }
+
+  /// A kubelet has usually started a pod by then. In seconds.
+  private static let usualStart: Int64 = 5
+
+  /// Only events tell why a kubelet cannot mount a volume or set up a pod's network.
+  private func readWarnings(in observation: inout Observation) async throws(KubernetesError) {
+    for pod in observation.pods where pod.nodeName != nil && pod.status["phase"] == "Pending" && !pod.isBeingDeleted {
+      guard pod.creationSeconds.map({ observation.time - $0 >= Self.usualStart }) ?? true,
+        pod.condition("PodReadyToStartContainers")?["status"] != "True"
+      else { continue }
+      do throws(KubernetesError) {
+        let warnings = try await api.warnings(about: pod).filter { $0.content["reason"] != "FailedScheduling" }
+        observation.podWarnings[pod.name] = warnings.compactMap { $0.content["message"]?.string }
+      } catch {
+        guard error.isForbidden else { throw error }
+      }
+    }
   }
 
   /// The disruption budget, when the API server serves it in another version than it did as our informers were made.

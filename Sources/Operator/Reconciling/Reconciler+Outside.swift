@@ -4,7 +4,7 @@ extension Reconciler {
     steps.compactMap { step -> Duration? in
       switch step.reason {
       case .routePending, .externalCertificatePending, .certificatePending: Self.trustInterval
-      case .routeUnsupported, .routeNotAccepted, .externalCertificateInvalid, .issuerUnavailable:
+      case .routeUnsupported, .routeNotAccepted, .externalCertificateInvalid, .issuerUnavailable, .certificateExpiring:
         Self.foreignObjectInterval
       default: nil
       }

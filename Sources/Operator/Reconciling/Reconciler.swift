@@ -124,13 +124,12 @@ struct Reconciler: Sendable {
       rollouts.decline(resource.key)
     }
     let hasUnknownOutcome = steps.contains(where: \.needsConfirmation)
-    let ordinal = assessment.valid.flatMap { planner.podToTry(steps, $0.situation) }
-    guard hasUnknownOutcome || ordinal != nil else { return (assessment, steps) }
+    let newPod = assessment.valid.flatMap { planner.podToTry(steps, $0.situation) }
+    guard hasUnknownOutcome || newPod != nil else { return (assessment, steps) }
     var observation = assessment.observation
     if hasUnknownOutcome { try await observer.confirm(&observation) }
-    if let ordinal {
-      let template = assessment.valid?.situation.readerTemplate(ordinal)
-      observation.podRefusal = try await observer.tryPod(ordinal, template: template, observation)
+    if let newPod {
+      observation.podRefusal = try await observer.tryPod(newPod.ordinal, template: newPod.template, observation)
     }
     let confirmed = planner.assess(observation)
     return (confirmed, planner.plan(confirmed))
@@ -319,8 +318,6 @@ extension Reconciler {
   static let changeInterval = Duration.seconds(1)
   /// Certificates reach the pods when their kubelets next look, within about a minute.
   static let trustInterval = Duration.seconds(5)
-  /// The deadline of a server with a changed pod is kept to within this time.
-  static let deadlineInterval = Duration.seconds(5)
   /// Elections and addresses of a log at rest are for the status only.
   static let restInterval = Duration.seconds(60)
   /// The pause after a step. It is short because the step's effect shows at once.
@@ -358,11 +355,10 @@ extension Reconciler {
     return min(Self.restInterval, untilCertificatesChange(assessment))
   }
 
-  /// No watch tells when a server misses its deadline.
+  /// A rollout acts on what the status has recorded. No watch tells when a server settles or misses its deadline.
   private func untilChangeIsJudged(_ status: LogStatus, _ assessment: Assessment) -> Duration? {
-    guard let situation = assessment.valid?.situation else { return nil }
-    if status.rollout?.failure != nil { return situation.failedChange == nil ? Self.nextStepInterval : nil }
-    return status.rollout?.awaited == nil ? nil : Self.deadlineInterval
+    guard status.rollout == assessment.observation.status.rollout else { return Self.nextStepInterval }
+    return status.rollout?.awaited == nil || assessment.observation.resource.isPaused ? nil : Self.changeInterval
   }
 
   private func untilVersionRises(_ assessment: Assessment) -> Duration? {

@@ -25,6 +25,7 @@ struct LogSchema: ResourceSchema {
   let members = StatusField<[StatusObject<Member>]>("members")
   let plan = StatusField<[StatusObject<PlanEntry>]>("plan")
   let rollout = StatusField<StatusObject<Rollout>>("rollout")
+  let lastValidSpec = StatusField<JSONValue>("lastValidSpec")
   let certificates = StatusField<StatusObject<Certificates>>("certificates")
   let recovery = StatusField<StatusObject<Recovery>>("recovery")
   let lastRecovery = StatusField<StatusObject<LastRecovery>>("lastRecovery")
@@ -84,13 +85,18 @@ extension LogSchema {
 
   struct Rollout: StatusSchema {
     let fallback = StatusField<String>("fallback")
+    let formerSpec = StatusField<JSONValue>("formerSpec")
+    let template = StatusField<String>("template")
+    let omitsPlaceholders = StatusField<Bool>("omitsPlaceholders")
     let awaited = StatusField<StatusObject<AwaitedPod>>("awaited")
     let failure = StatusField<StatusObject<RolloutFailure>>("failure")
   }
 
   struct AwaitedPod: StatusSchema {
     let pod = StatusField<String>("pod")
-    let template = StatusField<String>("template")
+    let stopped = StatusField<String>("stopped")
+    let started = StatusField<String>("started")
+    let others = StatusField<[String]>("others")
     let since = StatusField<StatusTime>("since")
     let lastProgress = StatusField<StatusTime>("lastProgress")
   }

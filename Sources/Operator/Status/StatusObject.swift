@@ -48,6 +48,16 @@ extension StatusObject: StatusValue {
   }
 }
 
+/// An object whose fields have no schema.
+extension JSONValue: StatusValue {
+  init?(json: JSONValue) {
+    guard json.object != nil else { return nil }
+    self = json
+  }
+
+  var json: JSONValue { self }
+}
+
 extension String: StatusValue {
   init?(json: JSONValue) {
     guard let value = json.string else { return nil }

@@ -130,7 +130,8 @@ def first_pod(objects):
     outside = "; ".join(f"{kind} {', '.join(map(str, sorted(numbers)))}" for kind, numbers in sorted(ports.items()))
     if not objects("statefulsets"):
         return Start({}, outside=outside, has_server=False)
-    pod = objects("statefulsets")[0]["spec"]["template"]["spec"]
+    template = objects("statefulsets")[0]["spec"]["template"]
+    pod = template["spec"]
     container = pod["containers"][0]
     directories = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
     files = {}
@@ -139,6 +140,9 @@ def first_pod(objects):
             for found in objects("configmaps"):
                 if found["metadata"]["name"] == volume["configMap"]["name"]:
                     files |= {f"{directories[volume['name']]}/{name}": text for name, text in found["data"].items()}
+        for item in volume.get("downwardAPI", {}).get("items", []):
+            annotation = item["fieldRef"]["fieldPath"].split("'")[1]
+            files[f"{directories[volume['name']]}/{item['path']}"] = template["metadata"]["annotations"][annotation]
     variables = {"LOGD_NODE_NAME": "log-0", "POD_IP": "127.0.0.1"}
     for variable in container["env"]:
         if "value" in variable:

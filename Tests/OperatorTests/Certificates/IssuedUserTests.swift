@@ -146,7 +146,7 @@ import X509
     try await lab.settle()
     let spec = try #require(lab.cluster[.statefulSet, "log"]).spec
     #expect(spec["replicas"] == 1)
-    #expect(spec[path: "template", "spec", "containers"]?.array?.first?["image"] == "logd:2")
+    #expect(try await lab.log.subject.plan.contains { $0.stopsPod && $0.because == "spec.image changed" })
   }
 
   @Test("an unrelated Secret of a user's name is not taken for its certificate")

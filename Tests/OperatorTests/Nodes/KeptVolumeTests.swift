@@ -195,8 +195,7 @@ import Testing
     if canMove { lab.editVolume(2, ["spec": ["nodeAffinity": .null]]) }
     lab.cluster.edit(.progLog, "log") { $0["spec"]?["podLabels"] = ["team": "logs"] }
     try await lab.pass(times: 1)
-    lab.cluster.runControllers()
-    try await lab.pass(times: 2)
+    try await lab.run()
     #expect(lab.deletions == (canMove ? ["delete Pod log-2"] : []) && lab.degraded.hasPrefix("RestartBlocked"))
     for number in 0...2 { lab.editNode(number, ["spec": ["unschedulable": false]]) }
     #expect(try await lab.subject.settle())
@@ -245,8 +244,7 @@ import Testing
     }
     lab.cluster.edit(.progLog, "log") { $0["spec"]?["podLabels"] = ["team": "logs"] }
     try await lab.pass(times: 1)
-    lab.cluster.runControllers()
-    try await lab.pass(times: 2)
+    try await lab.run()
     #expect(lab.deletions == ["delete Pod log-2"] && !lab.degraded.hasPrefix("RestartBlocked"))
   }
 

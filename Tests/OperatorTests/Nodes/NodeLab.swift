@@ -31,7 +31,7 @@ struct NodeLab {
 
   var now: JSONValue { .string(OperatorClock { [cluster] in cluster.time.withLock { $0 } }.text()) }
   var changes: [String] { subject.servers.changes }
-  var deletions: [String] { cluster.writes.filter { $0.hasPrefix("delete") } }
+  var deletions: [String] { cluster.writes.filter { $0.hasPrefix("delete") && !$0.hasSuffix("-placeholder") } }
   var status: JSONValue { cluster[.progLog, "log"]?.status ?? [:] }
 
   /// The reason and the message.

@@ -2,21 +2,6 @@ import KubernetesClient
 
 @testable import Operator
 
-/// The room that changed pods need from the scheduler. The operator cannot see any of it.
-enum TraceDemand: String, CaseIterable {
-  /// No node will ever take the pod.
-  case impossible
-  /// Only the first such pod finds room.
-  case scarce
-  /// An autoscaler adds room for each pod after a while.
-  case lateNode
-
-  static let label = "demand"
-  /// In seconds. It is within the deadline.
-  static let autoscalerDelay: Int64 = 15
-  static let deadline: JSONValue = "40s"
-}
-
 /// Another log, which gets a change of the operator's own after the traced one.
 struct TraceNeighbour {
   private static let key = ObjectKey(namespace: "other", name: "log")
@@ -40,15 +25,6 @@ struct TraceNeighbour {
 }
 
 extension TraceWorld {
-  func hasRoom(for pod: KubernetesObject) -> Bool {
-    switch pod.labels[TraceDemand.label].flatMap(TraceDemand.init) {
-    case nil: true
-    case .impossible: false
-    case .scarce: !pods.contains { $0.nodeName != nil && $0.labels[TraceDemand.label] != nil }
-    case .lateNode: time - (pod.creationSeconds ?? 0) >= TraceDemand.autoscalerDelay
-    }
-  }
-
   /// The log's ConfigMap, as far as it remembers the fallback. `CrashTests` interrupts its writes.
   var configMap: KubernetesObject? {
     fallback.map { text in
@@ -57,36 +33,54 @@ extension TraceWorld {
       return KubernetesObject(["metadata": ["annotations": annotations]])
     }
   }
-
-  mutating func checkReadyGeneration(_ status: LogStatus) {
-    guard status.ready?.isTrue == true, status.readyGeneration == progLog.generation,
-      let pod = pods.first(where: { $0.labels[TraceDemand.label] != spec.pods.labels[TraceDemand.label] })
-    else { return }
-    violate("the log is ready for its generation, but \(pod.name) has another template")
-  }
 }
 
 extension Trace {
-  /// A person changes the pods of a settled log, perhaps while all nodes are cordoned, and later withdraws the change.
+  /// A person changes the pods of a settled log, perhaps while all nodes are cordoned or beside a mistake in another field,
+  /// and later withdraws the change.
   func tryChange(_ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]) {
     guard world.canClientsWrite, subjects.allSatisfy({ !$0.isServing || $0.left.isEmpty }),
       let demand = TraceDemand.allCases.randomElement(using: &world.random)
     else { return }
     let before = world
     let isCordoned = world.chance(20)
+    let hasMistake = world.chance(30)
+    var loss = !isCordoned && world.chance(40) ? TraceChange.Loss.allCases.randomElement(using: &world.random) : nil
+    // Only this pair costs the quorum for long, and chance alone would rarely bring it about.
+    if demand == .impossible, !isCordoned, seed % 4 < 3 { loss = .node }
     world.isTryingChange = true
+    world.change = TraceChange(loss: loss)
     if subjects.count == 1, world.chance(50) { subjects[0].neighbour = TraceNeighbour() }
     for index in world.nodes.indices where isCordoned { world.setFault(.cordoned, of: index) }
     world.edit(.progLog, TraceWorld.name) {
       $0["spec"]?["podLabels"] = [TraceDemand.label: .string(demand.rawValue)]
       $0["spec"]?["rolloutDeadline"] = TraceDemand.deadline
+      $0["spec"]?["rolloutSettlingTime"] = .string("\(TraceChange.settlingTime)s")
+      if hasListener { $0["spec"]?["kafka"] = TraceWorld.listeners(nodePort: TraceWorld.listenerPorts.new) }
+      if hasMistake { $0["spec"]?[TraceWorld.invalidField] = ["proglog.io/reserved": "true"] }
     }
-    world.tell("the pods demand \(demand)")
+    world.tell("the pods demand \(demand)\(hasMistake ? ", and a field is invalid" : "")")
     finish(&world, &history, &subjects)
+    world.change = nil
+    guard world.violations.isEmpty else { return }
     let ready = world.pods.count(where: \.isReady)
     if ready < before.pods.count(where: \.isReady) { world.violate("only \(ready) servers are ready after a change") }
-    if demand == .lateNode, !isCordoned, world.pods.contains(where: { $0.labels[TraceDemand.label] == nil }) {
+    let changed = world.pods.count { $0.labels[TraceDemand.label] != nil }
+    if demand == .lateNode, !isCordoned, loss == nil, changed < world.pods.count {
       world.violate("a change that can work is not applied")
+    }
+    if hasMistake, changed == 0, world.progLog.status["rollout"]?.object == nil {
+      world.violate("a change is not tried beside an invalid field")
+    }
+    if changed > 0, world.progLog.status[path: "rollout", "failure"]?.object != nil {
+      world.violate("\(changed) pods keep a change that is taken back")
+    }
+    // A change that fails on a node would fail in the other log too.
+    if world.progLog.status[path: "rollout", "failure", "haltsOthers"] == true {
+      if subjects[0].neighbour?.hasHadTurn == true, demand == .crashesLate {
+        world.violate("a crash reaches another log")
+      }
+      subjects[0].neighbour = nil
     }
     for _ in 0..<3 where subjects[0].neighbour?.hasHadTurn == false {
       world.time += RolloutTurns.longestIdle

@@ -8,7 +8,7 @@ struct Trace {
   /// Seconds in which things go wrong.
   static let troubled = 70
   /// Passes in which nine servers can be exchanged, one after the other, with space to spare.
-  static let healed = 150
+  static let healed = 300
 
   let seed: UInt64
   var mistake: TraceMistake?
@@ -38,6 +38,9 @@ struct Trace {
 
   /// In two seeds of five the pods run on nodes that fail, in a drawn layout.
   var hasNodes: Bool { [1, 3].contains(seed % 5) && !isWide }
+
+  /// In half of those the log has a listener, whose address changes along with the pods.
+  var hasListener: Bool { hasNodes && seed % 5 == 1 }
 
   /// In two seeds of eleven the volumes fill, and most of them may grow.
   var fillsVolumes: Bool { [1, 8].contains(seed % 11) && !isWide }
@@ -89,6 +92,11 @@ struct Trace {
     world.installations = Set(installations.compactMap(\.self))
     if isWide { world.makeWide() }
     if hasNodes { world.addNodes() }
+    if hasListener {
+      world.edit(.progLog, TraceWorld.name) {
+        $0["spec"]?["kafka"] = TraceWorld.listeners(nodePort: TraceWorld.listenerPorts.former)
+      }
+    }
     if fillsVolumes { world.addSpace() }
     if hasAdmission { world.addAdmission() }
     if hasTeams { world.addTeams(seed: seed) }
@@ -145,6 +153,7 @@ struct Trace {
     world.runControllers()
     world.runServers()
     world.countAbsences()
+    world.runChange()
   }
 
   private func converge(
@@ -157,10 +166,14 @@ struct Trace {
       world.installations.remove(holder)
       subjects.removeAll { $0.installation == holder }
     }
-    finish(&world, &history, &subjects)
+    finish(&world, &history, &subjects, mayRetry: true)
   }
 
-  func finish(_ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator]) {
+  /// - Parameter mayRetry: Whether a fault may have ended a try, so that a person asks for it again.
+  func finish(
+    _ world: inout TraceWorld, _ history: inout TraceHistory, _ subjects: inout [TraceOperator], mayRetry: Bool = false
+  ) {
+    var mayRetry = mayRetry
     var left: [Step] = []
     var teams = TraceOperator.TeamsState.unknown
     var quiet = 0
@@ -172,7 +185,13 @@ struct Trace {
       let isStuck =
         left.contains { $0.isRefused && !$0.isFailure } && !left.contains { $0.isExecutable || $0.isWaiting }
       quiet = (left.isEmpty || isStuck || world.isBeyondHelp) && teams != .busy ? quiet + 1 : 0
-      if quiet == 3 { break }
+      if quiet == 3, mayRetry, left.contains(where: { $0.reason == .changeTakenBack }) {
+        world.edit(.progLog, TraceWorld.name) { $0["metadata"]?["annotations"] = [Names.restartAnnotation: "again"] }
+        world.tell("a person asks to try again")
+        mayRetry = false
+        quiet = 0
+      }
+      if quiet >= 3, world.change?.deadNode == nil { break }
     }
     guard world.violations.isEmpty else { return }
     for problem in world.unfinishedForTiering + world.unfinished(left) { world.violate(problem) }
@@ -224,6 +243,7 @@ extension TraceWorld {
     let spec = spec
     let wanted = spec.isHibernated ? 0 : spec.servers
     var problems: [String] = []
+    if objects[.pod]?.count != pods.count { problems.append("a placeholder is left") }
     if statefulSet?.spec["replicas"]?.integer != Int64(min(wanted, spec.replicas)) {
       problems.append("the StatefulSet has another size")
     }

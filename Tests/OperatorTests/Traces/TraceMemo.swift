@@ -20,10 +20,12 @@ final class TraceMemo<Input: Equatable, Output> {
 /// Decodes the spec of the log whenever it has changed.
 struct TraceSpecReader {
   private let decode = TraceMemo { (spec: JSONValue) in
-    try? ProgLogSpec(of: KubernetesObject(["metadata": ["name": .string(TraceWorld.name)], "spec": spec]))
+    Result { () throws(InvalidSpec) in
+      try ProgLogSpec(of: KubernetesObject(["metadata": ["name": .string(TraceWorld.name)], "spec": spec]))
+    }
   }
 
-  func callAsFunction(_ log: KubernetesObject) -> ProgLogSpec? { decode(log.spec) }
+  func callAsFunction(_ spec: JSONValue) throws(InvalidSpec) -> ProgLogSpec { try decode(spec).get() }
 }
 
 /// All that the desired StatefulSet is built from.

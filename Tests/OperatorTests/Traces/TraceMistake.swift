@@ -80,9 +80,39 @@ enum TraceMistake: String, CaseIterable, Sendable {
   case hidesBlockedChange
   /// A log whose restart is blocked keeps its turn.
   case keepsTurnWhenBlocked
+  /// A server has proved a change as soon as it is ready.
+  case ignoresSettling
+  /// The StatefulSet keeps the new template during a try.
+  case leavesTemplateOpen
+  /// A try goes on without a quorum.
+  case ignoresLostServer
+  /// A server leaves its node empty during a try.
+  case keepsNoNode
+  /// A listener's Service and its published address stay changed when the pods go back.
+  case takesBackPodsAlone
+  /// Nothing is done while a field is invalid.
+  case stopsAtInvalidField
+
+  /// Changes what the planner has concluded.
+  func misjudge(_ situation: inout Situation) {
+    var builder = situation.builder
+    switch (self, builder.inputs.rollout?.phase) {
+    case (.keepsFailedChange, _): builder.inputs.rollout = nil
+    case (.leavesTemplateOpen, .proving(let current)): builder.inputs.rollout?.phase = .opening(current)
+    case (.takesBackPodsAlone, .takenBack):
+      builder.spec.kafka.listeners = (try? ProgLogSpec(of: situation.observation.resource))?.kafka.listeners ?? []
+      builder.inputs.advertised = [:]
+    default: return
+    }
+    situation = Situation(builder: builder, observation: situation.observation, cluster: situation.cluster)
+  }
 
   func mislead(_ observation: inout Observation) {
     switch self {
+    case .ignoresSettling: observation.resource.content["spec"]?["rolloutSettlingTime"] = "0s"
+    case .ignoresLostServer: observation.resource.content["status"]?["rollout"]?["awaited"]?["others"] = .none
+    case .keepsNoNode: observation.absent.formUnion(observation.objects.keys.filter { $0.type == .persistentVolume })
+    case .stopsAtInvalidField: observation.resource.content["status"]?["lastValidSpec"] = .none
     case .ignoresColocation: observation.otherNodes = []
     case .ignoresPlacement:
       observation.otherNodes.append(NodeState(name: "imagined", health: .ready, labels: ["disk": "ssd"]))
@@ -214,7 +244,8 @@ enum TraceMistake: String, CaseIterable, Sendable {
       .deletesUndeletedTopic, .ignoresMirrors, .recordsUnprovedService, .trustsSilence, .deletesQueuesByCache,
       .trustsRestoredQueues, .retriesQueueDeletion, .ignoresKeptQueues, .deletesQueuesUnannounced, .ignoresColocation,
       .ignoresNodes, .ignoresPlacement, .keepsNoVolume, .countsDowntime, .ignoresCordons, .keepsFailedChange,
-      .hidesBlockedChange, .keepsTurnWhenBlocked:
+      .hidesBlockedChange, .keepsTurnWhenBlocked, .ignoresSettling, .leavesTemplateOpen, .ignoresLostServer,
+      .keepsNoNode, .takesBackPodsAlone, .stopsAtInvalidField:
       return steps
     }
   }

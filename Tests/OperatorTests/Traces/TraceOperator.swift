@@ -97,7 +97,7 @@ struct TraceOperator {
       if let faults, faults.has(.eventsWithinAPass), world.chance(faults.percent) { faults.strike(&world) }
       if let faults, faults.has(.restartedOperator), world.chance(2) { return false }
       if let installation { world.act(installation) }
-      let request = TraceRequest(step: step, resource: resource, disturbances: disturbances)
+      let request = TraceRequest(step: step, resource: situation.observation.resource, disturbances: disturbances)
       switch send(request, &world, faults) {
       case .done: state.refusals.succeeded(step.action)
       case .refusedForGood:
@@ -150,6 +150,9 @@ struct TraceOperator {
   }
 
   private static let readerSet = KubernetesObject(["metadata": ["name": "log-reader-set", "uid": "uid-of-readers"]])
+  /// A denial as Kyverno sends it, without a code of its own.
+  private static let denial = KubernetesError.status(
+    APIStatus(code: 400, reason: "", message: #"admission webhook "policy.example.com" denied the request: no"#))
   private static let start = ContinuousClock.now
 
   private func send(_ request: TraceRequest, _ world: inout TraceWorld, _ faults: TraceFaults?) -> Outcome {
@@ -231,8 +234,8 @@ struct TraceOperator {
     mistake?.mislead(&observation)
     guard let (steps, situation) = plan(observation) else { return nil }
     let hasUnknownOutcome = steps.contains(where: \.needsConfirmation)
-    let ordinal = planner.podToTry(steps, situation)
-    guard hasUnknownOutcome || ordinal != nil else { return (steps, situation) }
+    let newPod = planner.podToTry(steps, situation)
+    guard hasUnknownOutcome || newPod != nil else { return (steps, situation) }
     // `Reconciler` fetches these again before it stops a server.
     for (name, claim) in world.objects[.persistentVolumeClaim] ?? [:] where hasUnknownOutcome {
       observation[.persistentVolumeClaim, name] = claim
@@ -241,14 +244,19 @@ struct TraceOperator {
       observation[.pod, pod.name] = pod
     }
     if hasUnknownOutcome { observation[.statefulSet, TraceWorld.name] = world.statefulSet }
-    if observation.statefulSet.flatMap(TraceWorld.image)?.hasSuffix("refused") == true { observation.podRefusal = "no" }
+    if let newPod, let template = newPod.template ?? observation.statefulSet?.spec["template"],
+      template["spec"].flatMap(\.serverImage)?.string?.hasSuffix("refused") == true
+    {
+      observation.podRefusal = PodTrial.refusal(Self.denial, replacing: observation.pod(newPod.ordinal))
+    }
     mistake?.mislead(&observation)
     return plan(observation)
   }
 
   private func plan(_ observation: Observation) -> ([Step], Situation)? {
-    guard let spec = readSpec(observation.resource), let situation = try? planner.situation(observation, spec: spec)
-    else { return nil }
+    let situation = try? planner.situation(observation) { resource throws(InvalidSpec) in try readSpec(resource.spec) }
+    guard var situation else { return nil }
+    mistake?.misjudge(&situation)
     let steps = planner.heldBackByRefusals(planner.servers(situation, desired: statefulSet(situation)), observation)
     return (observation.resource.isPaused ? [] : mistake?.spoil(steps, situation) ?? steps, situation)
   }
@@ -260,9 +268,7 @@ struct TraceOperator {
   }
 
   private func fallback(of situation: Situation) -> String? {
-    guard mistake != .keepsFailedChange else { return nil }
-    let wanted = statefulSet(situation).object.annotations[Names.appliedAnnotation]
-    return situation.builder.fallback(toRecordFor: wanted)?.canonicalJSON
+    situation.rollout?.fallback.canonicalJSON
   }
 
   private func writeStatus(
@@ -271,12 +277,12 @@ struct TraceOperator {
   ) {
     let previous = LogStatus(of: resource)
     var status = previous
-    planner.describe(situation, in: &status)
+    planner.describe(situation, steps, in: &status)
     if world.space != nil || world.isTryingChange {
       let assessment = Assessment(observation: situation.observation, contents: .success(.init(situation)))
       let shown = steps.filter { mistake != .hidesBlockedChange || $0.reason != .restartBlocked }
       status.conditions = planner.status(assessment, steps: shown, now: world.timestamp.string ?? "").conditions
-      if world.isTryingChange { world.checkReadyGeneration(status) }
+      if world.isTryingChange { world.checkReady(status, situation.builder) }
       if world.space != nil, situation.cluster.leader != nil, !situation.spec.isHibernated,
         let degraded = status.condition(.degraded)
       {

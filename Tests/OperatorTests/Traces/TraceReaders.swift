@@ -21,7 +21,9 @@ extension TraceWorld {
   mutating func create(_ desired: DesiredObject) -> TraceAnswer {
     let object = desired.object
     guard self[desired.type, object.name] == nil else { return .refused }
-    if desired.type == .pod {
+    if object.isPlaceholder {
+      put(.pod, object.name, object.content)
+    } else if desired.type == .pod {
       makePod(object.name, object.content)
     } else {
       makeClaim(object.name, object.content)
@@ -46,7 +48,7 @@ extension TraceWorld {
     {
       violate("the pod of \(name), a member, is deleted")
     }
-    deletePod(name, grace: 1)
+    deletePod(name, grace: self[.pod, name]?.isPlaceholder == true ? 0 : 1)
     return .deleted(.pod, ObjectKey(namespace: Self.identity.namespace, name: name), uid: uid)
   }
 

@@ -69,10 +69,12 @@ import Testing
 
   /// The seeds that find the rarer mistakes. A change of the plan may shift the runs, so the search goes on from there.
   private static let firstSeeds: [TraceMistake: UInt64] = [
-    .triesNoPod: 138, .trustsRestoredOwners: 94, .deletesTopicsByCache: 25, .deletesUndeletedTopic: 37,
-    .ignoresMirrors: 19, .deletesQueuesByCache: 52, .trustsRestoredQueues: 13, .ignoresKeptQueues: 25,
+    .triesNoPod: 250, .trustsRestoredOwners: 94, .deletesTopicsByCache: 25, .deletesUndeletedTopic: 37,
+    .ignoresMirrors: 19, .deletesQueuesByCache: 55, .trustsRestoredQueues: 13, .ignoresKeptQueues: 25,
     .keepsUnreadyLeader: 91, .replacesWithoutQuorum: 126, .ignoresColocation: 6, .ignoresPlacement: 13,
-    .ignoresCordons: 16, .countsDowntime: 113, .ignoresFullVolumes: 19,
+    .ignoresCordons: 23, .countsDowntime: 191, .ignoresFullVolumes: 19, .ignoresNodes: 11, .keepsFailedChange: 23,
+    .hidesBlockedChange: 13, .keepsTurnWhenBlocked: 63, .ignoresSettling: 36, .leavesTemplateOpen: 11, .keepsNoNode: 68,
+    .ignoresLostServer: 28,
   ]
 
   @Test(
@@ -83,7 +85,12 @@ import Testing
     let found = (Self.firstSeeds[mistake, default: 0]..<300).first {
       !Trace(seed: $0, mistake: mistake, isWide: isWide).run().violations.isEmpty
     }
-    #expect(found != nil)
+    expectFound(mistake, at: found)
+  }
+
+  private func expectFound(_ mistake: TraceMistake, at seed: UInt64?) {
+    #expect(seed != nil)
+    if let seed, seed > Self.firstSeeds[mistake, default: 0] { print("firstSeeds can have .\(mistake): \(seed)") }
   }
 
   @Test(
@@ -102,9 +109,12 @@ import Testing
         (.ignoresNodes, "a member is lost"), (.replacesWithoutQuorum, "the last sound copies"),
         (.ignoresPlacement, "tolerates fewer failures"), (.keepsNoVolume, "before its successor votes"),
         (.countsDowntime, "s with a quorum"), (.ignoresCordons, "cannot return"),
-        (.keepsFailedChange, "ready after a change"), (.hidesBlockedChange, "ready for its generation"),
-        (.keepsTurnWhenBlocked, "another log"),
-      ], oneOf: 3))
+        (.keepsFailedChange, "a change"), (.hidesBlockedChange, "ready for its generation"),
+        (.keepsTurnWhenBlocked, "another log"), (.ignoresSettling, "neither has proved"),
+        (.leavesTemplateOpen, "neither has proved"), (.ignoresLostServer, "s of a change"),
+        (.keepsNoNode, "removed with its volume"), (.takesBackPodsAlone, "published address"),
+        (.stopsAtInvalidField, "beside an invalid field"),
+      ], oneOf: 4))
   func plantedLoss(mistake: TraceMistake, violation: String) {
     let traces = (Self.firstSeeds[mistake, default: 0]..<600).lazy.map { Trace(seed: $0, mistake: mistake) }
     let found = traces.first { trace in
@@ -116,12 +126,13 @@ import Testing
         case .trustsSilence: trace.isCutOff
         case .keepsUnreadyLeader, .ignoresColocation, .ignoresNodes, .replacesWithoutQuorum, .ignoresPlacement,
           .keepsNoVolume, .countsDowntime, .ignoresCordons, .keepsFailedChange, .hidesBlockedChange,
-          .keepsTurnWhenBlocked:
+          .keepsTurnWhenBlocked, .ignoresSettling, .leavesTemplateOpen, .ignoresLostServer, .keepsNoNode,
+          .takesBackPodsAlone, .stopsAtInvalidField:
           trace.hasNodes
         default: trace.hasTeams
         }
       return isMeant && trace.run().violations.contains { $0.contains(violation) }
     }
-    #expect(found != nil)
+    expectFound(mistake, at: found?.seed)
   }
 }

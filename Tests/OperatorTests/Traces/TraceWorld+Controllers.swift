@@ -84,12 +84,23 @@ extension TraceWorld {
     if !hasVolume { status["conditions"] = [["type": "PodScheduled", "status": "False", "reason": "Unschedulable"]] }
     let spec = JSONValue.object(["image": image]).setting("endpoint", Self.endpoint(of: template))
       .setting("spread", template[path: "spec", "topologySpreadConstraints"]?.array?.last)
+      .setting("containers", Self.listenerPart(of: template))
     let pod = put(
       .pod, name,
       ["metadata": (template["metadata"] ?? [:]).setting("annotations", .none), "spec": spec, "status": status])
     // No node has the label that somebody has added.
     let isBad = image.string?.hasSuffix("bad") ?? false || template[path: "spec", "nodeSelector", "foreign"] != nil
     processes[pod.uid] = Process(startsAt: isBad || !hasVolume ? nil : time + Int64.random(in: 1...3, using: &random))
+  }
+
+  /// The containers of a template, as far as they have listeners.
+  private static func listenerPart(of template: JSONValue) -> JSONValue? {
+    let server = template[path: "spec", "containers"]?.array?.first
+    guard let variable = server?["env"]?.array?.first(where: { $0["name"]?.string == Names.listenerVariable }) else {
+      return .none
+    }
+    let container: JSONValue = ["name": .string(Names.container), "env": [variable], "ports": server?["ports"] ?? []]
+    return .array([container])
   }
 
   private mutating func runNode(_ pod: KubernetesObject) {
@@ -117,7 +128,12 @@ extension TraceWorld {
     guard pod.status["phase"]?.string == "Running" else { return }
     var state: JSONValue { isUp ? ["running": [:]] : ["waiting": ["reason": "CrashLoopBackOff"]] }
     let wasUp = pod.status["containerStatuses"].map { $0.array?.first?[path: "state", "running"] != nil }
-    if wasUp != isUp { edit(.pod, pod.name) { $0["status"]?["containerStatuses"] = [["state": state]] } }
+    if wasUp != isUp {
+      let restarts = (pod.serverStatus?["restartCount"]?.integer ?? 0) + (wasUp == true ? 1 : 0)
+      var server: JSONValue = ["state": state, "restartCount": .integer(restarts)]
+      if restarts > 0 { server["lastState"] = ["terminated": ["reason": "OOMKilled", "exitCode": 137]] }
+      edit(.pod, pod.name) { $0["status"]?["containerStatuses"] = [server] }
+    }
     guard isReady != pod.isReady || pod.condition("Ready") == nil else { return }
     let now = OperatorClock { [time] in time }.text()
     edit(.pod, pod.name) {

@@ -113,6 +113,9 @@ extension TraceWorld {
       identity: NodeIdentity(name: pod.name, incarnation: disk.incarnation), address: "")
     report.clusterID = disk.clusterID
     describeSpace(in: &report)
+    for listener in ProgLogSpec.Listener.addresses(in: pod.spec) {
+      report.settings[ListenerReports.key(of: listener.name)] = "tls=false,login=none"
+    }
     report.supportedVersion = ClusterVersion.newest.rawValue
     guard disk.clusterID != nil, let raft else { return .report(report) }
     report.clusterVersion = report.supportedVersion

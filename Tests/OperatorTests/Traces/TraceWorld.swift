@@ -63,6 +63,8 @@ struct TraceWorld {
   static let identity = ObjectKey(namespace: "default", name: name)
   /// Storage classes that give no volumes: one is misspelled, and the other's provisioner does not run.
   static let missingClass = "standrad"
+  /// The field of the spec in which people make mistakes.
+  static let invalidField = "podAnnotations"
   static let badClasses = [missingClass, "unprovisioned"]
 
   var random: SeededGenerator
@@ -109,6 +111,7 @@ struct TraceWorld {
   /// The annotation in which the operator keeps its `Fallback`.
   var fallback: String?
   var isTryingChange = false
+  var change: TraceChange?
 
   var violations: [String] = []
   var transcript: [String] = []
@@ -125,7 +128,7 @@ struct TraceWorld {
       [
         "spec": [
           "replicas": replicas, "image": "logd:1", "tls": ["mode": "Disabled"], "storage": ["size": "1Gi"],
-          "nodeSelector": ["disk": "ssd"], "exposeWithoutTLS": true,
+          "nodeSelector": ["disk": "ssd"], "exposeWithoutTLS": true, "rolloutSettlingTime": "2s",
         ]
       ])
   }
@@ -147,8 +150,12 @@ struct TraceWorld {
 
   var progLog: KubernetesObject { self[.progLog, Self.name] ?? KubernetesObject([:]) }
   var statefulSet: KubernetesObject? { self[.statefulSet, Self.name] }
-  var pods: [KubernetesObject] { (objects[.pod] ?? [:]).sorted { $0.key < $1.key }.map(\.value) }
-  var spec: ProgLogSpec { readSpec(progLog) ?? ProgLogSpec() }
+  /// The pods of the servers.
+  var pods: [KubernetesObject] {
+    (objects[.pod] ?? [:]).filter { !$0.value.isPlaceholder }.sorted { $0.key < $1.key }.map(\.value)
+  }
+  /// The valid part of the spec.
+  var spec: ProgLogSpec { (try? readSpec(progLog.spec.setting(Self.invalidField, .none))) ?? ProgLogSpec() }
 
   /// - Parameter name: `NAMESPACE/NAME` for the resources of teams.
   @discardableResult
@@ -252,4 +259,8 @@ struct TraceWorld {
   func caughtUp(without name: String? = nil) -> Int {
     raft?.voters.count { $0.identity.name != name && isCaughtUp($0) } ?? 0
   }
+}
+
+extension KubernetesObject {
+  var isPlaceholder: Bool { metadata[path: "labels", Names.placeholderLabel]?.string != nil }
 }

@@ -74,6 +74,19 @@ import Testing
     #expect(Self.settings(of: cluster).isSubset(of: try log.settings()))
   }
 
+  @Test("an unmarked template is kept as the way back while the StatefulSet is recreated")
+  func unmarked() async throws {
+    let cluster = try ReleasedLog(release: "0.4.0", name: "pinned").cluster()
+    let subject = OperatorUnderTest(cluster)
+    #expect(try await subject.settle())
+    cluster.edit(.progLog, "log") { $0["spec"]?["image"] = "logd:typo" }
+    try await subject.reconcileAfterSync()
+    cluster.remove(.statefulSet, "log")
+    cluster.edit(.pod, "log-0") { $0["metadata"]?["ownerReferences"] = .none }
+    try await subject.reconcileAfterSync()
+    #expect(cluster[.configMap, "log-config"]?.annotations[Names.fallbackAnnotation]?.contains("logd:0.4.0") == true)
+  }
+
   @Test(
     "the tag of an image says which settings its logd knows",
     arguments: [
