@@ -160,6 +160,16 @@ class Log:
 
         eventually("three voters serve" + (f" without {without}" if without else ""), probe)
 
+    def is_back(self):
+        """Waits until all servers are ready with the former template, after a change was taken back."""
+
+        def probe():
+            found = get("plog", "log")
+            reasons = [step["reason"].partition(":")[0] for step in found["status"]["plan"]]
+            return reasons == ["ChangeTakenBack"] and found["status"]["readyReplicas"] == found["spec"]["replicas"]
+
+        eventually("all servers run as before", probe)
+
     def files(self, secret):
         """Returns the paths of a user's authority, certificate and key, which outlive the Secret."""
         paths = {key: self.folder / f"{secret}-{key}" for key in ("ca.crt", "tls.crt", "tls.key")}

@@ -4,88 +4,16 @@ Each test has a log of its own, and leaves the nodes as it found them.
 """
 
 import json
-import time
 
 import pytest
 
-from kind_cluster import Log, Producer, apply, eventually, get, kubectl, of_log, on_node, resource, run, workers
-from kind_provisioner import MOVABLE, NEW_POOL, OF_NEW_POOL, PINNED, Provisioner
+from kind_changes import Load, change, describe, is_current, uids
+from kind_cluster import apply, eventually, get, kubectl, on_node, run, workers
+from kind_provisioner import MOVABLE, NEW_POOL, OF_NEW_POOL, PINNED
 
 ZONE = "topology.kubernetes.io/zone"
 OWN_PODS = dict(matchLabels={"app.kubernetes.io/instance": "log"})
 SHORT_DEADLINE = "15s"
-
-
-@pytest.fixture(scope="module", autouse=True)
-def provisioner():
-    with Provisioner():
-        yield
-
-
-def describe(name, storage_class, **fields):
-    spec = dict(
-        storage=dict(storageClassName=storage_class, retention=dict(whenDeleted="Delete")),
-        access=dict(type="NodePort"),
-        users=[dict(name="alice")],
-        acl=dict(rules=[dict(subject="alice", object="orders", actions=["produce", "consume"])]),
-        terminationGracePeriodSeconds=15,
-    )
-    return resource("ProgLog", name, spec=spec | fields)
-
-
-def delete_logs():
-    kubectl("delete", "plog", "--all")
-    kubectl("delete", "plogtopic", "--all")
-    eventually("the pods and claims are gone", lambda: not get("pods,pvc")["items"])
-
-
-@pytest.fixture
-def create(tmp_path):
-    """Returns a function that starts a log on the first three workers."""
-
-    def start(storage_class, **fields):
-        spare = workers()[-1]
-        kubectl("cordon", spare)
-        apply(describe("log", storage_class, **fields), of_log("ProgLogTopic", "orders"))
-        kubectl("wait", "plog/log", "plogtopic/orders", "--for=condition=Ready", "--timeout=5m")
-        kubectl("uncordon", spare)
-        log = Log(tmp_path)
-        log.settles()
-        log.files("log-user-alice")
-        return log
-
-    yield start
-    delete_logs()
-    kubectl("uncordon", *workers())
-    kubectl("label", "node", *workers(), f"{ZONE}-", "pool-")
-
-
-class Load(Producer):
-    def __init__(self, log):
-        super().__init__(log, time.time_ns())
-
-    def __enter__(self):
-        self.start()
-
-    def __exit__(self, kind, *_):
-        if kind is None:
-            self.verify()
-        self.stopping.set()
-
-
-def uids(kind):
-    return {found["metadata"]["name"]: found["metadata"]["uid"] for found in get(kind)["items"]}
-
-
-def is_current(name="log"):
-    return run("kubectl", "wait", f"plog/{name}", "--for=condition=Ready", "--timeout=0", check=False).returncode == 0
-
-
-def change(log, **spec):
-    log.patch(**spec)
-    # The status also gives clients the addresses of servers that have moved.
-    eventually("the change is applied", lambda: log.status() and is_current())
-    log.settles()
 
 
 def expect_taken_back(log, words, **spec):
@@ -94,7 +22,8 @@ def expect_taken_back(log, words, **spec):
     image = log.status()["image"]
     log.patch(rolloutDeadline=SHORT_DEADLINE, **spec)
     assert words in log.reaches("Stalled", "ChangeTakenBack")
-    assert log.status()["readyReplicas"] == before["replicas"] and log.status()["image"] == image
+    log.is_back()
+    assert log.status()["image"] == image
     assert not is_current()
     change(log, rolloutDeadline=None, **{field: before.get(field) for field in spec})
 
@@ -125,9 +54,9 @@ def test_single_server(create):
     log = create(PINNED, replicas=1, tolerations=[dict(key="logs", operator="Exists")])
     pods = uids("pods")
     log.patch(rolloutDeadline=SHORT_DEADLINE, tolerations=[dict(key="lgos", operator="Exists")])
-    assert "delete the pod" in log.reaches("Stalled", "RestartBlocked")
+    assert "restart-anyway" in log.reaches("Stalled", "RestartBlocked")
     assert uids("pods") == pods and not is_current()
-    kubectl("delete", "pod", "log-0")
+    kubectl("annotate", "pod", "log-0", "proglog.io/restart-anyway=true")
     assert "untolerated taint" in log.reaches("Stalled", "ChangeTakenBack")
     eventually("a record is written", lambda: log.write(["again"]))
     kubectl("taint", "node", *workers(), "logs-")

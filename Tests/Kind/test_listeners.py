@@ -87,6 +87,7 @@ def addresses(storage_class):
         acl=dict(rules=[dict(subject="ANONYMOUS", object=TOPIC, actions=["produce", "consume"])]),
         kafka=dict(userPasswords=True, listeners=[open_listener(), INSIDE]),
         terminationGracePeriodSeconds=15,
+        rolloutSettlingTime="3s",
     )
     log = dict(name=NAME)
     user = dict(log=log, authentication="Password", rules=[dict(topics=[TOPIC])])

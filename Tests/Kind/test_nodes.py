@@ -73,6 +73,7 @@ def create_log():
         sidecars=[sidecar],
         volumes=[dict(name="flag", hostPath=dict(path=os.path.dirname(READY_FILE)))],
         terminationGracePeriodSeconds=15,
+        rolloutSettlingTime="3s",
     )
     apply(resource("ProgLog", "log", spec=spec), of_log("ProgLogTopic", "orders"))
     kubectl("wait", "plog/log", "plogtopic/orders", "--for=condition=Ready", "--timeout=5m")
