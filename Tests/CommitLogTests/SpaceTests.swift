@@ -10,18 +10,20 @@ import Testing
   private static let codecs: [TopicCodec] = [.gzip, .snappy, .lz4, .zstd]
   private static let first = PartitionNumber(1)
 
-  private func makeLog(_ topics: [TopicSettings], version: ClusterVersion) throws -> TieredLog {
-    let log = try TieredLog(topics, version: version)
+  private func makeLog(_ topics: [TopicSettings], version: ClusterVersion, level: Int32? = nil) throws -> TieredLog {
+    let log = try TieredLog(topics, version: version, compressionLevel: level)
     log.limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 1 << 20)
     log.storesFiles = false
     return log
   }
 
-  private func makeChangelog(version: ClusterVersion, written: [String: String] = [:]) throws -> TieredLog {
+  private func makeChangelog(
+    version: ClusterVersion, written: [String: String] = [:], level: Int32? = nil
+  ) throws -> TieredLog {
     var settings = TopicSettings()
     settings.cleanup = .compact
     settings.written = written
-    return try makeLog([settings], version: version)
+    return try makeLog([settings], version: version, level: level)
   }
 
   /// Appends a batch with these keys, and returns its size. Each value begins with its offset.
@@ -58,6 +60,94 @@ import Testing
     #expect(batches.count == 11 && batches.allSatisfy { $0.codec == codec })
     #expect(batches[0].maximumTimestamp.milliseconds == 48 && batches[0].nextOffset == Offset(49))
     #expect(log.manifest.bytes < written + 200)
+  }
+
+  /// Runs a merge that enlarges ten batches by about 120 KiB, because level 0 of gzip does not compress.
+  private func mergeWithGrowth(spareBytes: UInt64) throws -> (log: TieredLog, point: MergePoint, keeper: FileKeeper) {
+    let log = try makeChangelog(version: .version6, level: 0)
+    _ = try writeFewUpdates(.gzip, to: log)
+    try log.append([.mergeChange(.endSegment, timestamp: log.now)])
+    try log.append(log.plan().entries)
+    let keeper = FileKeeper(log.log)
+    _ = try keeper.keep(log.log.derivedState, spareBytes: spareBytes)
+    return (log, try #require(log.manifest.pending), keeper)
+  }
+
+  @Test(arguments: [(0, false), (80 << 10, false), (1 << 20, true)] as [(UInt64, Bool)])
+  func `A merge stops once it has grown beyond the spare space`(spareBytes: UInt64, fits: Bool) throws {
+    let (log, point, keeper) = try mergeWithGrowth(spareBytes: spareBytes)
+    let growth = try #require(keeper.growth(of: point.index))
+    #expect((keeper.result(of: point) != nil) == fits)
+    #expect(try log.names(endingWith: MergedFile.suffix).isEmpty != fits)
+    #expect(growth.cause(beyond: .max) == (fits ? nil : Self.first))
+    #expect(growth.cause(beyond: 0) == Self.first)
+  }
+
+  @Test func `Runs that would grow stay whole, are reported, and hold up no later ones`() throws {
+    let (log, point, _) = try mergeWithGrowth(spareBytes: 0)
+    log.limits.growingRuns = try log.surveyed().offsets(in: point.job, ofTopicWith: Self.first)
+    try log.append([.mergeChange(.abandon, timestamp: log.now)])
+    for _ in 0..<2 { try write([1000], .gzip, to: log) }
+    try log.append([.mergeChange(.endSegment, timestamp: log.now)])
+    log.limits.erasure = Erasure.Target(index: log.log.flushedEnd.nextIndex, topics: log.log.derivedState.topics)
+    try log.settle()
+    let blocked = try log.plan()
+    #expect(try log.offsets(in: 1) == Array(0..<510) + [511])
+    #expect(blocked.waitingTopics == ["t1"] && blocked.unerasableTopics == ["t1"])
+
+    log.limits.growingRuns = [:]
+    try log.settle()
+    #expect(try log.offsets(in: 1).count == 501 && log.plan().waitingTopics.isEmpty)
+  }
+
+  /// A topic of which a queue has finished all jobs, and every second one has a dead letter. Also returns their size.
+  private func makeJobs(count: UInt64) throws -> (log: TieredLog, bytes: UInt64) {
+    var settings = TopicSettings()
+    settings.written = ["proglog.retention.follow.queues": "true"]
+    let log = try makeLog([settings], version: .version6)
+    log.limits.segmentBytes = 64 << 20
+    var bytes: UInt64 = 0
+    for start in stride(from: 0, to: count, by: 1000) {
+      var builder = TopicBatch.Builder()
+      for offset in start..<start + 1000 {
+        builder.append(key: nil, value: ByteBuffer(integer: offset), timestamp: log.now)
+      }
+      var batch = builder.finish()
+      batch.stamp(baseOffset: Offset(start), term: Term(1))
+      try log.append([RecordBatch(topics: [(Self.first, batch)])])
+      bytes += UInt64(batch.byteCount)
+    }
+    var notes = QueueNotes([:])
+    notes.authorities[Self.first] = .finishedJobs
+    var kept = KeptOffsets()
+    kept.lettered = OffsetSet(stride(from: 0, to: count, by: 2).map { Offset($0)..<Offset($0 + 1) })
+    let operations: [QueueChange.Operation] = [
+      .declare(user: ""), .configure(user: "", settings: notes.stored(in: [:])),
+      .start([Self.first: Offset(count)], isCopied: false), .track([Self.first: kept]),
+    ]
+    try log.append([
+      .change(StateChange(QueueChanges(operations.map { QueueChange("q", $0) })), timestamp: log.now),
+      .mergeChange(.endSegment, timestamp: log.now),
+    ])
+    log.limits.erasure = Erasure.Target(index: log.log.flushedEnd.nextIndex, topics: log.log.derivedState.topics)
+    log.limits.erasure?.finishedJobs = log.log.derivedState.removableJobs
+    return (log, bytes)
+  }
+
+  @Test func `Scattered dead letters do not make merges write the same jobs again and again`() throws {
+    let (log, bytes) = try makeJobs(count: 80_000)
+    try log.settle()
+    #expect(try log.offsets(in: 1).elementsEqual(stride(from: 0, to: 80_000, by: 2)))
+    #expect(log.mergedBytes < 2 * bytes)
+  }
+
+  @Test func `Finished jobs stay in runs that would grow`() throws {
+    let (log, _) = try makeJobs(count: 1000)
+    log.limits.growingRuns = [Self.first: OffsetSet(Offset(0)..<Offset(1000))]
+    try log.settle()
+    let plan = try log.plan()
+    #expect(try log.offsets(in: 1).count == 1000)
+    #expect(plan.waitingTopics == ["t1"] && plan.unerasableTopics == ["t1"])
   }
 
   @Test(arguments: codecs)
@@ -110,6 +200,23 @@ import Testing
     log.now = log.now.advanced(by: .seconds(1))
     try log.settle()
     #expect(try log.offsets(in: 1) == expected)
+  }
+
+  @Test func `A short time for segments is charged for its rolls and files, and can be suspended`() throws {
+    let log = try makeChangelog(version: .version6, written: ["segment.ms": "100"])
+    try log.write(to: 1)
+    log.now = log.now.advanced(by: .seconds(1))
+    try log.settle()
+    try log.write(to: 1)
+    log.now = log.now.advanced(by: .seconds(1))
+    log.limits.followsSegmentTime = false
+    #expect(try log.plan().entries.compactMap(\.mergeChange).isEmpty)
+
+    log.limits.followsSegmentTime = true
+    let roll = try log.plan()
+    try log.append(roll.entries)
+    #expect(roll.hurriedBytes > 0 && log.manifest.bytes > 0)
+    #expect(try log.plan().hurriedBytes == log.manifest.bytes)
   }
 
   @Test func `A short time for segments does not rewrite much of other topics`() throws {

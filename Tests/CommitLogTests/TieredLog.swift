@@ -20,6 +20,8 @@ final class TieredLog {
   /// false: merged files stay on the disk.
   var storesFiles = true
   private(set) var (downloads, loads) = (0, 0)
+  /// The size of all files that ``settle()`` has made.
+  private(set) var mergedBytes: UInt64 = 0
   private var configuration = Log.Configuration(preallocationBytes: 4096, zeroedAheadBytes: 0, tailCacheBytes: 0)
   private var survey = LogSurvey()
   private let fileSystem: any FileSystem
@@ -27,8 +29,9 @@ final class TieredLog {
   /// Topic and partition `n` have the settings at `n - 1`.
   init(
     _ topics: [TopicSettings], version: ClusterVersion = .version3, fileSystem: any FileSystem = DiskFileSystem(),
-    hasStateFiles: Bool = false
+    hasStateFiles: Bool = false, compressionLevel: Int32? = nil
   ) throws {
+    configuration.compressionLevel = compressionLevel
     if hasStateFiles { configuration.maximumInlineTableBytes = 0 }
     self.fileSystem = fileSystem
     directory = try TemporaryDirectory()
@@ -105,6 +108,7 @@ final class TieredLog {
       }
       if let point = manifest.pending {
         guard case .made(let files) = keeper.report.outcome else { throw LogError.elsewhere(why: "\(keeper.report)") }
+        mergedBytes += files.reduce(0) { $0 + $1.bytes }
         try append([.mergeChange(.finish(point: point.index, files), timestamp: now)])
       }
       _ = try keeper.keep(log.derivedState)

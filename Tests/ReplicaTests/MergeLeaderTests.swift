@@ -256,6 +256,71 @@ import Testing
     #expect(limits.lostBefore == LogIndex(lostBefore))
   }
 
+  /// Plans a compaction with 75 MiB to spare, which grows by this much on the leader and fails on the other members.
+  private mutating func failMerge(growth bytes: Int, after seconds: Int64 = 0) throws -> [String] {
+    let request = try request(observe(), after: seconds)
+    var survey = request.survey
+    survey.state = try observe().committed.state
+    let share = LogSurvey.Share(partition: PartitionNumber(1), bytes: 1, offsets: Offset(0)..<Offset(9))
+    survey.segments = [
+      LogSurvey.Segment(entries: LogIndex(1)..<Self.point, bytes: 1, times: Self.time...Self.time, shares: [share])
+    ]
+    _ = leader.planned(MergePlanner.Plan(), survey, for: request, at: Self.start + .seconds(seconds))
+    var observation = try observeMerge([.made([Self.file]), .failed("too large"), .failed("too large")])
+    observation.committed.state.manifest.point?.job.method = .keptCodecs
+    observation.committed.state.manifest.point?.job.compactions = [
+      share.partition: MergeJob.Compaction(end: Offset(9), tombstoneEnd: Offset(0))
+    ]
+    var growth = MergeGrowth()
+    growth.begin(share.partition, replacing: 0)
+    try growth.write(bytes)
+    observation.lastGrowth = growth
+    return decide(observation, after: seconds)
+  }
+
+  @Test(arguments: [(76, true), (74, false)])
+  mutating func `A merge that fails for its growth makes only those runs wait`(mebibytes: Int, waits: Bool) throws {
+    let actions = try failMerge(growth: mebibytes << 20)
+    let limits = try request(observe()).limits
+    #expect(actions == (waits ? ["abandon"] : ["disagreement", "abandon"]))
+    #expect(limits.growingRuns == (waits ? [PartitionNumber(1): OffsetSet(Offset(0)..<Offset(9))] : [:]))
+    #expect((limits.spaceBytes > 0) == waits)
+  }
+
+  @Test mutating func `Growing runs are tried again with more space, and after doubling waits`() throws {
+    _ = try failMerge(growth: 76 << 20)
+    var enlarged = try observe()
+    for peer in Self.peers { enlarged.reports[peer]?.freeBytes = 200 * Self.mebibyte }
+    var waits = [try request(enlarged).limits.growingRuns.count]
+    for seconds: Int64 in [599, 600] { waits.append(try request(observe(), after: seconds).limits.growingRuns.count) }
+    _ = try failMerge(growth: 76 << 20, after: 600)
+    for seconds: Int64 in [1799, 1800] { waits.append(try request(observe(), after: seconds).limits.growingRuns.count) }
+    #expect(waits == [0, 1, 0, 1, 0])
+  }
+
+  @Test mutating func `A waiting topic is reported until a plan without entries lacks it`() throws {
+    let retry = MergePlanner.Plan(entries: [.mergeChange(Self.begin, timestamp: Self.time)])
+    var reported: [Set<String>] = []
+    for plan in [MergePlanner.Plan(waitingTopics: ["t"]), retry, MergePlanner.Plan()] {
+      let request = try request(observe())
+      _ = leader.planned(plan, request.survey, for: request, at: Self.start)
+      reported.append(leader.waitingTopics)
+    }
+    #expect(reported == [["t"], ["t"], []])
+  }
+
+  @Test mutating func `A short time for segments writes little in the long run`() throws {
+    var hurried: [Int64] = []
+    for round: Int64 in 0..<100 {
+      let request = try request(observe(), after: 60 * round)
+      guard request.limits.followsSegmentTime else { continue }
+      hurried.append(round)
+      let plan = MergePlanner.Plan(hurriedBytes: 5 * Self.mebibyte)
+      _ = leader.planned(plan, request.survey, for: request, at: Self.start + .seconds(60 * round))
+    }
+    #expect(hurried == [0, 1, 65])
+  }
+
   @Test(
     "a merge ends when a quorum agrees and slow members have had their time",
     arguments: [

@@ -59,6 +59,7 @@ enum MetricDescriptions {
     .init("proglog_merge_read_bytes_total", "Bytes that merges have read."),
     .init("proglog_merge_written_bytes_total", "Bytes of the files that merges have made."),
     .init("proglog_merge_failures_total", "Merges that this node could not carry out."),
+    .init("proglog_merge_waiting_topics", "On a leader, topics whose merges wait because they would fill the disks."),
     .init(
       "proglog_archive_restorable_timestamp_seconds",
       "The newest moment that can be restored, as of the last time this node led."),

@@ -7,6 +7,7 @@ import NIOCore
 import Raft
 import ReplicaInterface
 import ReplicatedState
+import Synchronization
 
 /// The shell of ``MergeLeader``: asks the members what they have, runs the planner, and commits what was decided.
 struct MergeDriver {
@@ -22,7 +23,9 @@ struct MergeDriver {
   private var leader: MergeLeader
   private var rate: MergeRate
   private var committedAtLastRound: (term: Term, index: LogIndex)?
+  private var reportedTopics: Set<String> = []
   private let liveBytes = Gauge(label: "proglog_log_live_bytes")
+  private let waitingTopics = Gauge(label: "proglog_merge_waiting_topics")
 
   init(files: NodeFiles) {
     self.files = files
@@ -35,6 +38,7 @@ struct MergeDriver {
   }
 
   mutating func advanceMerges() async throws {
+    defer { reportWaitingTopics() }
     guard let first = try await files.replica.fileView(), first.leads else {
       guard leader.stepDown() else { return }
       return files.replica.updateFiles { ($0.retention.requestedIndex, $0.retention.diskProblem) = (LogIndex(0), nil) }
@@ -61,6 +65,22 @@ struct MergeDriver {
       $0.fullest = members.voters.filter { reports[$0].map { $0.freeBytes <= free } ?? false }
     }
     try await carryOut(leader.decide(observation, at: files.now), view)
+  }
+
+  private mutating func reportWaitingTopics() {
+    let topics = leader.waitingTopics
+    guard topics != reportedTopics else { return }
+    let names = topics.sorted().prefix(Self.namedTopics).joined(separator: ", ")
+    if !topics.isSubset(of: reportedTopics) {
+      files.logger.warning(
+        """
+        removed records stay, because compressing the rest of their batches again needs more disk space than is spare: \
+        enlarge the volumes or free space, and let these topics' producers use their codec's default level
+        """, metadata: ["topics": "\(names)"])
+    }
+    reportedTopics = topics
+    waitingTopics.record(topics.count)
+    files.obstacle.withLock { $0 = topics.isEmpty ? "" : "waiting for more disk space to merge \(names)" }
   }
 
   /// A merge that this node has left to the previous leader is its own to carry out now.
@@ -101,6 +121,7 @@ struct MergeDriver {
     observation.deletion = view.members.safest(with: files.deletion)
     (observation.lastMerge, observation.lackingFiles) = (lastMerge, log.merged.lacking)
     if case .made(let made) = files.keeper.report.outcome { observation.lastResult = made }
+    observation.lastGrowth = files.keeper.growth(of: observation.lastMerge)
     (observation.rewrite, observation.lacksArchive) = (files.keeper.rewrite, files.lacksArchive)
     observation.needsFewerRuns = view.needsFewerRuns
     return observation

@@ -65,6 +65,8 @@ package struct MergeLeader: Sendable {
     package var lastMerge = LogIndex(0)
     /// The files of that merge, unless it has failed.
     package var lastResult: [MergedFile]?
+    /// How much the leader's run of that merge has enlarged its records.
+    package var lastGrowth: MergeGrowth?
     /// The merged files that the leader lacks.
     package var lackingFiles: [MergedFile] = []
     /// The leader's result of its last merge, if no other member carries that one out.
@@ -129,10 +131,18 @@ package struct MergeLeader: Sendable {
   /// Since when this node has had the result of the pending merge, and since when the others' results have differed.
   private var done: (point: LogIndex, since: NIODeadline, differsSince: NIODeadline?)?
   private var failures: FailedMerges
+  private var growingRuns: GrowingRuns
+  /// The quorum's spare bytes at the last plan.
+  private var plannedSpareBytes = UInt64.max
+  /// The topics that keep removable records, because the disks lack the space to compress the others again.
+  package private(set) var waitingTopics: Set<String> = []
+  private var segmentTimeBudget: SegmentTimeBudget
 
   package init(_ settings: Settings) {
     self.settings = settings
     failures = FailedMerges(interval: settings.interval)
+    growingRuns = GrowingRuns(interval: settings.interval)
+    segmentTimeBudget = SegmentTimeBudget(interval: settings.interval)
   }
 
   /// This node does not lead.
@@ -140,6 +150,7 @@ package struct MergeLeader: Sendable {
   /// - Returns: whether it has reported on erasure since it last did not.
   package mutating func stepDown() -> Bool {
     defer { (survey, idle, erasure) = (LogSurvey(), nil, nil) }
+    waitingTopics = []
     return erasure != nil
   }
 
@@ -218,6 +229,10 @@ package struct MergeLeader: Sendable {
       failures.note(job, stored: request.observation.committed.state.manifest.stored, at: now)
     }
     plansRepair = request.limits.lostBefore.rawValue > 0
+    plannedSpareBytes = request.limits.spareBytes
+    // A topic still counts while it is tried again.
+    waitingTopics = plan.waitingTopics.union(plan.entries.isEmpty ? [] : waitingTopics)
+    segmentTimeBudget.spend(plan.hurriedBytes, at: now)
     idle = plan.pause.map { _ in (request.observation.committed.end, request.observation.lackingFiles, plan) }
     return [.commit(plan.entries, deleting: plan.deletions)] + endRound(with: plan, for: request, at: now)
   }
@@ -259,6 +274,13 @@ package struct MergeLeader: Sendable {
       guard now - since >= Self.copyTimeout + .seconds(Int64(mebibytes)) else { return [] }
     }
     guard verdict == .abandon else { return [.conclude(verdict)] }
+    // A merge that an earlier leader has planned is not in the survey, and counts as any other failure.
+    if point.job.compresses, let cause = observation.lastGrowth?.cause(beyond: plannedSpareBytes),
+      case let runs = survey.offsets(in: point.job, ofTopicWith: cause), !runs.isEmpty
+    {
+      growingRuns.note(runs, spareBytes: plannedSpareBytes, at: now)
+      return [.conclude(verdict)]
+    }
     failures.note(point.job, stored: observation.committed.state.manifest.stored, at: now)
     return [.reportDisagreement(point.index), .conclude(verdict)]
   }
@@ -284,6 +306,8 @@ package struct MergeLeader: Sendable {
     limits.spareBytes = space.spareBytes
     if space.pressure == .short { limits.missingBytes = space.missingBytes }
     failures.restrict(&limits, at: now)
+    growingRuns.restrict(&limits, at: now)
+    limits.followsSegmentTime = segmentTimeBudget.isLeft(at: now)
     limits.pressure = PlantedNodeFault.fullDiskFreesNothing.isPlanted ? .ample : space.pressure
     limits.allowsSorting = observation.members.voters.allSatisfy { voter in
       // Without sorting, the memory for files would fill during a voter's outage, and producers would be refused.

@@ -47,7 +47,7 @@ struct MergeWorker {
       files.noteNeedForMerges(by: view.committed.state)
       guard view.hasTopics else { return try await keepReserve(view) }
       rate.observe(appendedBytes: files.log.appendedBytes, at: files.now)
-      switch try await keep(view.committed.state, leads: view.leads) {
+      switch try await keep(view) {
       case .removeEntries(let end):
         failingSince = nil
         report(lacking: 0)
@@ -70,7 +70,8 @@ struct MergeWorker {
     }
   }
 
-  private mutating func keep(_ state: DerivedState, leads: Bool) async throws -> FileKeeper.Chore {
+  private mutating func keep(_ view: Replica.FileView) async throws -> FileKeeper.Chore {
+    let state = view.committed.state
     let before = files.keeper.report
     let chore = try await files.runBlocking { [files, rate] in
       if state.manifest.pending != nil { try files.makeSpace(for: 0) }
@@ -79,7 +80,9 @@ struct MergeWorker {
       }
       var pace = MergePace(files, bytesPerSecond: rate.bytesPerSecond, required: required ?? 0)
       defer { pace.end() }
-      return try files.keeper.keep(state, leads: leads) { try pace.read($0) }
+      // A recovery repeats merges that are finished already, and has nobody to get their files from.
+      let spareBytes = state.manifest.pending == nil || view.isRecovering ? UInt64.max : files.space.spareBytes
+      return try files.keeper.keep(state, leads: view.leads, spareBytes: spareBytes) { try pace.read($0) }
     }
     try Task.checkCancellation()
     count.record(state.manifest.files.count)

@@ -28,6 +28,7 @@ extension NodeFiles: LocalFiles {
     report.firstOffset = front.offset
     report.precedesTopics = front.precedesTopics
     report.activity = activity.withLock { $0 }
+    if report.activity.isEmpty { report.activity = obstacle.withLock { $0 } }
     return report
   }
 

@@ -28,6 +28,8 @@ package final class NodeFiles: Sendable {
   let logger: Logger
   /// A human-readable description of the current work of ``MergeWorker`` or ``SegmentRepairer``.
   let activity = Mutex("")
+  /// On a leader, a description of the merges that wait. It is shown while there is no ``activity``.
+  let obstacle = Mutex("")
   /// Set while ``ArchiveDriver`` runs.
   let remoteFiles = Mutex<RemoteFiles?>(nil)
   /// Set while this node leads and has chosen its folder.

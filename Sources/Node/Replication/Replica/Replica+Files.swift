@@ -43,6 +43,8 @@ extension Replica {
     var proposedBytes: UInt64
     var needsFewerRuns: Bool
     var completeness: Completeness
+    /// Whether the node takes its entries from the archive.
+    var isRecovering: Bool
 
     var committedBytes: UInt64 { proposedBytes - min(proposedBytes, UInt64(status.raft.uncommittedBytes)) }
     var leads: Bool { status.raft.role.role == .leader && status.raft.hasCommittedInTerm }
@@ -57,7 +59,7 @@ extension Replica {
           committed: CommittedState($0, end: state.views.end), status: nodeStatus, now: environment.time,
           members: state.clocks.members,
           proposedBytes: state.files.space.proposedBytes, needsFewerRuns: stateBudget?.needsFewerRuns == true,
-          completeness: state.files.completeness)
+          completeness: state.files.completeness, isRecovering: archiveNeed?.takesEntries == true)
       }
     }.get()
   }

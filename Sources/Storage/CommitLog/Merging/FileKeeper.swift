@@ -30,6 +30,8 @@ package final class FileKeeper: Sendable {
     var report = FileReport()
     /// Set if the report's merge is such a merge, and this replica has carried it out.
     var rewrite: Rewrite?
+    /// That of the last merge which this replica has run, to its end or not.
+    var growth: (point: LogIndex, growth: MergeGrowth)?
     /// Merges leave these inputs out.
     var lost: Set<MergedFile> = []
     /// The revision of the manifest by which obsolete files were last removed.
@@ -55,12 +57,19 @@ package final class FileKeeper: Sendable {
 
   package var rewrite: Rewrite? { state.withLock { $0.rewrite } }
 
+  /// Returns nil unless that merge is the last that this replica has run.
+  package func growth(of point: LogIndex) -> MergeGrowth? {
+    state.withLock { $0.growth?.point == point ? $0.growth?.growth : nil }
+  }
+
   /// - Parameters:
   ///   - committed: a state that is committed, and flushed in this log.
   ///   - leads: false leaves a ``Rewrite`` to the leader.
+  ///   - spareBytes: a pending merge that compresses records fails once it has enlarged them by more than this.
   ///   - pace: told of the bytes that a merge reads. It may wait, and makes the merge fail by throwing.
   package func keep(
-    _ committed: DerivedState, leads: Bool = true, pace: @escaping (Int) throws -> Void = { _ in }
+    _ committed: DerivedState, leads: Bool = true, spareBytes: UInt64 = .max,
+    pace: @escaping (Int) throws -> Void = { _ in }
   ) throws(LogError) -> Chore {
     let manifest = committed.manifest
     log.merged.retryUnreadable()
@@ -75,7 +84,9 @@ package final class FileKeeper: Sendable {
       } else {
         let evicted = inputs.map(\.file).filter(log.merged.isEvicted)
         guard evicted.isEmpty || PlantedTierFault.mergeSkipsRemoteInput.isPlanted else { return .download(evicted) }
-        merge(point, manifest, isRewrite: isRewrite, pace)
+        // The files of a finished merge are needed, whatever their size.
+        let mayStop = manifest.pending != nil && point.job.compresses
+        merge(point, manifest, isRewrite: isRewrite, spareBytes: mayStop ? spareBytes : .max, pace)
         try follow(committed)
       }
     }
@@ -186,22 +197,27 @@ package final class FileKeeper: Sendable {
     return result
   }
 
-  private func merge(_ point: MergePoint, _ manifest: Manifest, isRewrite: Bool, _ pace: @escaping (Int) throws -> Void)
-  {
+  private func merge(
+    _ point: MergePoint, _ manifest: Manifest, isRewrite: Bool, spareBytes: UInt64,
+    _ pace: @escaping (Int) throws -> Void
+  ) {
     let fillsGaps = point.job.fillsGaps
     var point = point
     point.job.files.removeAll(where: state.withLock { $0.lost }.contains)
     var merger = Merger(point, files: manifest.filesAtPoint, stored: manifest.stored, in: log, pace: pace)
     let outcome: FileReport.Outcome
     do {
-      outcome = .made(try fillsGaps ? log.fillGaps(for: point, in: manifest) : withKeys { try merger.run(keys: &$0) })
+      outcome = .made(
+        try fillsGaps
+          ? log.fillGaps(for: point, in: manifest) : withKeys { try merger.run(keys: &$0, spareBytes: spareBytes) })
     } catch {
       log.noteDamage(error)
       outcome = .failed("\(error)")
     }
     var rewrite: Rewrite?
     if isRewrite, case .made(let files) = outcome { rewrite = Rewrite(point: point.index, files: files) }
-    state.withLock { [index = point.index, rewrite] in
+    state.withLock { [index = point.index, rewrite, growth = merger.growth] in
+      $0.growth = (index, growth)
       ($0.report.point, $0.report.outcome, $0.rewrite) = (index, outcome, rewrite)
       ($0.tidied, $0.indexed) = (nil, nil)
     }

@@ -17,7 +17,7 @@ extension LogSurvey {
     findStartsByClusterSize(limit: limits.retention.maximumBytes, in: keeper.log)
     findFinishedJobs(in: keeper.log)
     postponements = postponements.filter { state.topics.contains($0.key) }
-    leastSegmentTime = UInt64(limits.interval / .milliseconds(1))
+    leastSegmentTime = limits.followsSegmentTime ? UInt64(limits.interval / .milliseconds(1)) : nil
     var plan = MergePlanner(self, limits, now: now).plan
     var postponed: [PartitionNumber] = []
     for attempt in 1...Self.trialsPerRound {

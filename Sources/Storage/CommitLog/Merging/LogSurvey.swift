@@ -79,7 +79,10 @@ package struct LogSurvey: Sendable {
   var unreadableRuns: Set<RunID> = []
   var postponements: [PartitionNumber: [Postponement]] = [:]
   /// No `segment.ms` counts as shorter, in milliseconds, so that it ends at most one segment in each round.
-  var leastSegmentTime: UInt64 = 0
+  /// nil: the setting has no effect.
+  var leastSegmentTime: UInt64? = 0
+  /// An estimate of what ending a segment and removing the one before it write.
+  var rollBytes: UInt64 = 0
 
   package init() {}
 
@@ -132,6 +135,11 @@ package struct LogSurvey: Sendable {
     self.ages = ages
     state = committed
     segments = found
+    if let header = all.last?.header {
+      // A sole voter copies the checkpoint.
+      let tables = 2 * Int(header.checkpointBytes) + (header.omitsLargeTables ? committed.largeTableBytes : 0)
+      rollBytes = UInt64(tables + min(log.configuration.zeroedAheadBytes, LogState.leastZeroedBytes))
+    }
     let (indexed, indexes) = try log.withCatalog { (catalog) throws(LogError) in
       (try surveyIndexes(catalog.indexes, log.merged), catalog.indexes)
     }

@@ -35,6 +35,10 @@ package struct MergePlanner {
     package var allowsSorting = true
     /// The parts of merges that have failed lately.
     package var skipped: Set<MergePart> = []
+    /// Merges remove no records from the runs within these offsets, because that has enlarged them too much.
+    package var growingRuns: [PartitionNumber: OffsetSet] = [:]
+    /// Whether `segment.ms` hurries the compaction of small partitions.
+    package var followsSegmentTime = true
     /// A merge writes one file again or takes segments, so that a failure tells which is to blame.
     package var takesOnePart = false
     /// A member has lost its oldest segments up to this entry. It can get their records back only as merged files.
@@ -66,6 +70,10 @@ package struct MergePlanner {
     /// Set by the caller once the erasure has nothing left to replace.
     package var remainders: [Erasure.Remainder] = []
     package var liveBytes: UInt64 = 0
+    /// The topics with ``Limits/growingRuns`` from which a merge would otherwise remove records.
+    package var waitingTopics: Set<String> = []
+    /// The bytes that the entries make each member write for the sake of `segment.ms`, apart from new records.
+    package var hurriedBytes: UInt64 = 0
     /// The partitions that must be compacted, whatever it costs.
     var dueCompactions: Set<PartitionNumber> = []
   }
@@ -121,8 +129,12 @@ package struct MergePlanner {
     var partitions: [PartitionNumber] = []
     /// Those of them that a merge would compact.
     var compacted: [PartitionNumber] = []
+    /// Those of them with ``Limits/growingRuns`` here.
+    var growing: Set<PartitionNumber> = []
     /// A topic's settings ask for compaction by now, whatever it costs.
     var isOverdue = false
+    /// That setting may be `segment.ms`.
+    var isHurried = false
     /// The number of live offsets in the runs that have records. Unlike bytes, they tell exactly whether a start has
     /// moved into a run.
     var liveOffsets: UInt64 = 0
@@ -136,6 +148,7 @@ package struct MergePlanner {
     var followsSetBack = false
 
     var isDead: Bool { partitions.isEmpty && !hasSpans }
+    var jobRangeCount: Int { finishedJobs.reduce(0) { $0 + $1.offsets.ranges.count } }
   }
 
   private let survey: LogSurvey
@@ -158,6 +171,8 @@ package struct MergePlanner {
   /// The compactions that wait although they are due, and those of them that an erasure needs.
   private var hasBlockedCompaction = false
   private var unerasable: [PartitionNumber: UInt64] = [:]
+  /// See ``Plan/waitingTopics``.
+  private var waitingPartitions: Set<PartitionNumber> = []
   private var tallies: [PartitionHistory.Source: Tally] = [:]
 
   private var topics: TopicTable { survey.state.topics }
@@ -182,6 +197,7 @@ package struct MergePlanner {
   package var plan: Plan {
     var plan = proposal
     plan.liveBytes = liveBytes
+    plan.waitingTopics = Set(waitingPartitions.compactMap { topics.topic(of: $0)?.name.rawValue })
     return plan
   }
 
@@ -216,14 +232,23 @@ package struct MergePlanner {
     }
     var waitsForSpace = hasBlockedCompaction || survey.hasUnreadJobs
     let waitsForCalm = hasScatteredSegments && SortPolicy.isBusy(survey.segments, now: now)
-    let changes: [MergeChange?] = [marks.isEmpty ? nil : .mark(marks), next.job(&waitsForSpace).map { .begin($0) }]
+    let job = next.job(&waitsForSpace)
+    let changes: [MergeChange?] = [marks.isEmpty ? nil : .mark(marks), job.map { .begin($0) }]
     entries += changes.compactMap { change in change.map { .mergeChange($0, timestamp: now) } }
     if entries.isEmpty, let purge = purgeForSpace { return plan(purging: [purge]) }
     return Plan(
       entries: entries, deletions: deletions, pause: entries.isEmpty && !waitsForSpace && !waitsForCalm ? pause : nil,
       unerasedBytes: next.unerasedBytes,
       unerasableTopics: entries.isEmpty ? topics.names(of: unerasable.keys).map(\.topic.rawValue) : [],
-      dueCompactions: next.dueCompactions)
+      hurriedBytes: hurriedBytes(merging: job?.files ?? []), dueCompactions: next.dueCompactions)
+  }
+
+  private func hurriedBytes(merging inputs: [MergedFile]) -> UInt64 {
+    var bytes = tallies[.tail]?.isHurried == true ? survey.rollBytes : 0
+    for (index, file) in survey.files.enumerated() where tallies[.file(index)]?.isHurried == true {
+      if inputs.contains(file.file) { bytes += file.file.bytes }
+    }
+    return bytes
   }
 
   private func plan(purging purges: [Deletion]) -> Plan {
@@ -305,7 +330,10 @@ package struct MergePlanner {
     compactions[number] = compaction
     if isDue { dueCompactions.insert(number) }
     for ((run, source), need) in zip(history.runs, needs) {
-      guard waiting.isEmpty || !waiting.contains(run.offsets) else {
+      let isGrowing = grows(run)
+      if isGrowing { tallies[source]?.growing.insert(number) }
+      if isGrowing, need.isWorthwhile || need.isOverdue || need.needsErasing { waitingPartitions.insert(number) }
+      guard !isGrowing, waiting.isEmpty || !waiting.contains(run.offsets) else {
         hasBlockedCompaction = hasBlockedCompaction || need.isOverdue || need.needsErasing
         if need.needsErasing { unerasable[number, default: 0] += run.bytes }
         continue
@@ -313,6 +341,7 @@ package struct MergePlanner {
       tallies[source]?.compacted.append(number)
       if need.isWorthwhile { tallies[source]?.dirty += run.bytes }
       if need.isOverdue { tallies[source]?.isOverdue = true }
+      if need.isOverdue, history.segmentMilliseconds != nil, source != .tail { tallies[source]?.isHurried = true }
       if need.needsErasing { tallies[source]?.needsErasing = true }
     }
   }
@@ -325,13 +354,19 @@ package struct MergePlanner {
       guard youngest.map({ history.retentionTimes(of: run).upperBound < $0 }) ?? true,
         let jobs = survey.jobs(in: run, of: source)
       else { continue }
+      let needsErasing = limits.erasure?.finishedJobs[number].map { !jobs.finished.intersection($0).isEmpty } ?? false
+      guard !grows(run) else {
+        waitingPartitions.insert(number)
+        if needsErasing { unerasable[number, default: 0] += run.bytes }
+        continue
+      }
       tallies[source]?.dirty += jobs.finishedBytes(of: run)
       tallies[source]?.finishedJobs.append((number, jobs.finished))
-      if let erased = limits.erasure?.finishedJobs[number], !jobs.finished.intersection(erased).isEmpty {
-        tallies[source]?.needsErasing = true
-      }
+      if needsErasing { tallies[source]?.needsErasing = true }
     }
   }
+
+  private func grows(_ run: Run) -> Bool { limits.growingRuns[run.partition]?.contains(run.offsets) ?? false }
 
   /// The indices of the sealed segments that are needed, and that nobody waits for.
   private var availableSegments: [Int] {
@@ -396,7 +431,9 @@ package struct MergePlanner {
     if history.bytes > 0, let retention = history.expiry(by: limits.retention, now: now).map(time(since:)) {
       shortestRetention = min(retention, shortestRetention ?? retention)
     }
-    isTailOverdue = isTailOverdue || history.isTailOverdue(by: limits.retention, now: now)
+    guard history.isTailOverdue(by: limits.retention, now: now) else { return }
+    isTailOverdue = true
+    if history.segmentMilliseconds != nil { tallies[.tail]?.isHurried = true }
   }
 
   /// Returns the furthest offset before which a rule deletes the partition's records.
@@ -546,7 +583,8 @@ package struct MergePlanner {
     var (job, needed) = (emptyJob, UInt64(0))
     var rangeCount = 0
     for (index, file) in survey.files.enumerated() where file.isStored && !limits.skipped.contains(.file(file.file)) {
-      guard let tally = tallies[.file(index)], needed < job.fileBytes, rangeCount < MergeJob.maximumJobRanges,
+      guard let tally = tallies[.file(index)], needed < job.fileBytes,
+        MergeJob.takes(tally.jobRangeCount, after: rangeCount),
         tally.needsErasing || tally.mustReturn
           || (tally.live < file.recordBytes && tally.live * Self.liveShareOfStored <= file.recordBytes)
       else { continue }
@@ -556,7 +594,7 @@ package struct MergePlanner {
       }
       needed += file.file.bytes + tally.live
       job.files.append(file.file)
-      job.remove(tally.finishedJobs, counting: &rangeCount)
+      job.remove(tally.finishedJobs, from: tally.live, counting: &rangeCount)
       if tally.followsSetBack { job.keepRunsApart() }
     }
     return job.files.isEmpty ? nil : job
@@ -566,19 +604,25 @@ package struct MergePlanner {
     var job = emptyJob
     var written: UInt64 = 0
     var rangeCount = 0
+    var growing: Set<PartitionNumber> = []
     func take(_ sources: [PartitionHistory.Source], within limit: UInt64) -> Bool {
       let taken = sources.compactMap { tallies[$0] }
       let bytes = taken.reduce(0) { $0 + $1.live }
-      // A merge that is full of jobs' ranges would only copy the next file.
-      guard bytes == 0 || (written < limit && rangeCount < MergeJob.maximumJobRanges) else { return false }
+      let ranges = taken.reduce(0) { $0 + $1.jobRangeCount }
+      guard bytes == 0 || (written < limit && MergeJob.takes(ranges, after: rangeCount)) else { return false }
+      // A merge compacts all its runs of a partition, so those that grow must not be in one with the others.
+      guard growing.isDisjoint(with: taken.flatMap(\.compacted)),
+        taken.flatMap(\.growing).allSatisfy({ job.compactions[$0] == nil })
+      else { return false }
       guard bytes == 0 || written + bytes <= limits.spaceBytes else {
         waitsForSpace = true
         return false
       }
       written += bytes
+      growing.formUnion(taken.flatMap(\.growing))
       if taken.contains(where: \.followsSetBack) { job.keepRunsApart() }
       for number in taken.lazy.flatMap(\.compacted) { job.compactions[number] = compactions[number] }
-      job.remove(taken.flatMap(\.finishedJobs), counting: &rangeCount)
+      job.remove(taken.flatMap(\.finishedJobs), from: written, counting: &rangeCount)
       return true
     }
     // Lost segments are merged by themselves, because fewer members than a quorum may make the result.
@@ -649,7 +693,8 @@ package struct MergePlanner {
       if isRequired || Self.isWorthMerging(waste, of: all, under: pressure) {
         storedCount += file.isStored ? 1 : 0
         if !file.isStored || storedCount <= Self.storedFilesAtOnce { groups.append([index]) }
-      } else if file.file.bytes < smallBytes {
+      } else if file.file.bytes < smallBytes, tally.jobRangeCount <= MergeJob.maximumJobRanges / Self.smallFiles {
+        // A file that was cut for its many ranges of jobs stays so until they are gone.
         // Sizes within a factor of eight: a byte is then written again only a few times.
         small[[Int(file.file.retentionClass.rawValue), file.file.bytes.leadingZeroBitCount / 3], default: []].append(
           index)
@@ -716,14 +761,28 @@ extension MergeJob {
   /// are joined by their age at the job's time, and none has any at this one.
   fileprivate mutating func keepRunsApart() { now = .distantPast }
 
-  /// Adds as many of the finished jobs as a merge can name.
+  /// Whether a merge that has `count` ranges of jobs takes an input with more. If it could not name them all, it would copy
+  /// that input for little gain. The first such input must be taken all the same.
+  fileprivate static func takes(_ ranges: Int, after count: Int) -> Bool {
+    count == 0 || count + ranges <= maximumJobRanges
+  }
+
+  /// Adds as many of the finished jobs as a merge can name. If some are left, it cuts its result into files that one merge
+  /// each can finish. Otherwise all of it would be written again for every ``maximumJobRanges``.
+  ///
+  /// - Parameter bytes: the size of the records that the merge copies.
   fileprivate mutating func remove(
-    _ jobs: [(partition: PartitionNumber, offsets: OffsetSet)], counting rangeCount: inout Int
+    _ jobs: [(partition: PartitionNumber, offsets: OffsetSet)], from bytes: UInt64, counting rangeCount: inout Int
   ) {
-    for (number, offsets) in jobs where rangeCount < Self.maximumJobRanges {
-      let fitting = offsets.ranges.prefix(Self.maximumJobRanges - rangeCount)
-      rangeCount += fitting.count
-      for range in fitting { finishedJobs[number, default: OffsetSet()].insert(range) }
+    for (number, offsets) in jobs {
+      for range in offsets.ranges.prefix(max(0, Self.maximumJobRanges - rangeCount)) {
+        finishedJobs[number, default: OffsetSet()].insert(range)
+      }
+      rangeCount += offsets.ranges.count
     }
+    guard rangeCount > Self.maximumJobRanges else { return }
+    // The ranges are not spread evenly. A file that still gets too many is cut again.
+    let rangesInFile = Self.maximumJobRanges / 4 * 3
+    fileBytes = min(fileBytes, bytes / UInt64(rangeCount / rangesInFile + 1) + 1)
   }
 }

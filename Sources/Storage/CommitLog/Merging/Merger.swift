@@ -42,6 +42,8 @@ struct Merger {
   private let catalog: MergedCatalog
   private let pace: Pace
   private var stores: [Store] = []
+  /// As far as ``run(keys:spareBytes:)`` has come.
+  private(set) var growth = MergeGrowth()
 
   /// - Parameter files: all that the manifest had at the point.
   init(
@@ -52,11 +54,19 @@ struct Merger {
     catalog = log.merged.catalog(of: files, stored: stored, end: point.job.entries.lowerBound)
   }
 
-  mutating func run(keys: inout KeyCache) throws -> [MergedFile] {
+  /// - Parameter spareBytes: the merge fails as soon as it has written that much more than it replaces.
+  mutating func run(keys: inout KeyCache, spareBytes: UInt64 = .max) throws -> [MergedFile] {
     keys.begin(point, files: catalog.files)
-    var writer = MergedFileWriter(point, in: log.directory)
-    for (retentionClass, inputs) in try liveInputs() { try copy(inputs, in: retentionClass, keys: &keys, to: &writer) }
-    return try writer.finish()
+    var writer = BoundedWriter(
+      files: MergedFileWriter(point, in: log.directory), growth: MergeGrowth(spareBytes: spareBytes))
+    defer { growth = writer.growth }
+    for (retentionClass, inputs) in try liveInputs() {
+      // The size of a part of a run is only an estimate.
+      let inputBytes: UInt64 = inputs.reduce(0) { $0 + ($1.stored?.run.run.bytes ?? $1.bytes) }
+      writer.growth.begin(inputs[0].run.partition, replacing: inputBytes)
+      try copy(inputs, in: retentionClass, keys: &keys, to: &writer)
+    }
+    return try writer.files.finish()
   }
 
   /// Finds out how much compaction would enlarge the partitions that have compressed batches. It writes nothing.
@@ -281,10 +291,22 @@ struct Merger {
 /// Takes the result of a merge. ``MergedFileWriter`` explains the methods.
 private protocol RunWriter {
   mutating func begin(_ run: Run, in retentionClass: RetentionClass) throws(LogError)
-  mutating func add(_ batch: MergedBatch, tombstone: Offset?) throws(LogError)
+  mutating func add(_ batch: MergedBatch, tombstone: Offset?) throws
 }
 
-extension MergedFileWriter: RunWriter {}
+private struct BoundedWriter: RunWriter {
+  var files: MergedFileWriter
+  var growth: MergeGrowth
+
+  mutating func begin(_ run: Run, in retentionClass: RetentionClass) throws(LogError) {
+    try files.begin(run, in: retentionClass)
+  }
+
+  mutating func add(_ batch: MergedBatch, tombstone: Offset?) throws {
+    try growth.write(batch.buffer.readableBytes)
+    try files.add(batch, tombstone: tombstone)
+  }
+}
 
 private struct ByteCounter: RunWriter {
   var bytes: UInt64 = 0

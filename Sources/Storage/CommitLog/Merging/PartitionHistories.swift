@@ -84,11 +84,11 @@ struct PartitionHistories: Sequence, IteratorProtocol {
   /// Kafka compacts a segment once `segment.ms` has ended it, and tutorials and tests rely on that. Here all topics share
   /// the segments, and a merge takes them from the front.
   private func segmentTime(of history: PartitionHistory) -> UInt64? {
-    guard history.settings.needsKeys, history.bytes <= Self.smallPartitionBytes,
+    guard history.settings.needsKeys, history.bytes <= Self.smallPartitionBytes, let least = survey.leastSegmentTime,
       let time = history.settings.written[TopicSettings.segmentTimeName].flatMap({ UInt64($0) })
     else { return nil }
     var bytes = survey.segments.reduce(0) { $0 + $1.bytes }
     for case .file(let index) in Set(history.runs.map(\.source)) { bytes += survey.files[index].file.bytes }
-    return bytes <= Self.cheapMergeBytes ? Swift.max(time, survey.leastSegmentTime) : nil
+    return bytes <= Self.cheapMergeBytes ? Swift.max(time, least) : nil
   }
 }
