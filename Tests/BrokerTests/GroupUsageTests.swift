@@ -18,7 +18,7 @@ import Testing
     group: String, user: String?, team: String
   ) {
     var usage = GroupUsage()
-    usage.count([:], limits: limits)
+    usage.limits = limits
     usage.owners["bobs"] = "bob"
     #expect("\(usage.team(of: group, user: user))" == team)
   }
@@ -33,7 +33,7 @@ import Testing
 
   @Test func `Another spelling of a name does not use a team's share`() {
     var usage = GroupUsage()
-    usage.count([:], limits: UsageLimits(topics: ["K": .init(), "shop.*": .init()]))
+    usage.limits = UsageLimits(topics: ["K": .init(), "shop.*": .init()])
     #expect(usage.team(of: "\u{212A}", user: "ann") == .named(.user("ann")))
     #expect(usage.team(of: "shop.caf\u{E9}") == .named(.topics("shop.*")))
     #expect(usage.team(of: "g", user: "zo\u{EB}") != usage.team(of: "g", user: "zoe\u{308}"))
@@ -46,7 +46,7 @@ import Testing
     func fill(_ user: String, isNewGroup: Bool) -> Int {
       var steps = 0
       while usage.refusal(of: step, in: store, for: .named(.user(user)), isNewGroup: isNewGroup) == nil {
-        usage.add(step, in: store, for: .named(.user(user)))
+        usage.adjust(by: step, in: store, for: .named(.user(user)))
         steps += 1
       }
       return steps
@@ -60,16 +60,7 @@ import Testing
   @Test func `Without logins and limits the groups have the whole table`() {
     var usage = GroupUsage()
     #expect(usage.share(of: .anonymous, in: .log) == StateLimits.version2.groupBytes)
-    usage.count([:], limits: limits)
+    usage.limits = limits
     #expect(usage.share(of: .anonymous, in: .log) == StateLimits.version2.groupBytes / 5 * 4)
-  }
-
-  @Test func `A count forgets the owners of groups that are gone`() {
-    var usage = GroupUsage()
-    usage.owners = ["kept": "ann", "forming": "ann", "gone": "bob"]
-    usage.count([.log: ["kept": 7], .memory: ["forming": 9]], limits: UsageLimits())
-    #expect(
-      usage.owners["gone"] == nil
-        && usage.used == [.log: [.named(.user("ann")): 7], .memory: [.named(.user("ann")): 9]])
   }
 }

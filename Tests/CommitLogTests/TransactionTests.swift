@@ -260,6 +260,47 @@ import Testing
     #expect(world.state.transactions.sessions.count == 128)
   }
 
+  @Test func `A new name replaces the earliest idle one, and only one, however far the table is above its limit`()
+    throws
+  {
+    let start = world.now
+    // A leader whose clock was ahead has stamped "e".
+    for (name, seconds) in [("e", 9000), ("b", 1), ("a", 2), ("o", 0), ("c", 3), ("y", 900)] {
+      world.now = start.advanced(by: .seconds(seconds))
+      let producer = try world.start(name)
+      if name == "o" { try world.ask(.add(producer, []), name) }
+    }
+    world.now = start.advanced(by: .seconds(1000))
+    world.state.transactions.limit = 1
+    for (new, old) in [("1", "b"), ("2", "a"), ("3", "c"), ("4", "e")] {
+      let before = Set(world.state.transactions.sessions.keys)
+      try world.start(new)
+      #expect(before.subtracting(world.state.transactions.sessions.keys) == [old])
+    }
+    #expect(throws: TransactionRefusal.full) { try world.start("5") }
+  }
+
+  @Test func `New names that have filled the table leave room for the transactions of the others`() throws {
+    let producer = try world.start()
+    for number in 0..<20 { try world.start("\(number)") }
+    world.state.transactions.limit = world.state.transactions.byteCount
+    #expect(throws: TransactionRefusal.full) { try world.start("new") }
+    try world.ask(.add(producer, [Self.first, Self.second]))
+    let offset = CommittedOffset(offset: 1, metadata: String(repeating: "m", count: 100))
+    #expect(throws: TransactionRefusal.full) { try world.ask(.move(producer, group: "g", [Self.first: offset])) }
+    try world.ask(.end(producer, commits: true))
+  }
+
+  @Test func `Idle names expire in parts, the earliest first`() throws {
+    for name in ["c", "a", "b"] {
+      try world.start(name)
+      world.now = world.now.advanced(by: .seconds(1))
+    }
+    let ages = Ages(at: world.now.advanced(by: .seconds(8 * 86_400)))
+    let expiries = world.state.transactions.expiries(by: ages, atMost: 2)
+    #expect(expiries.map(\.subject) == [.transactionalID("c"), .transactionalID("a")])
+  }
+
   @Test func `A transaction can end after its topic was deleted`() throws {
     let producer = try world.start()
     try world.write("x", to: Self.first, by: producer)

@@ -235,6 +235,22 @@ import Testing
     }
   }
 
+  @Test func `A leader that has no time expires one group in a turn`() async throws {
+    try await withLeader { leader in
+      for name in ["a", "b", "c"] { _ = try await leader.submit(.group(name, .offsets([.log: .init(offset: 1)]))) }
+      let replica = leader.replica
+      let left: [String] = try await leader.ask { _, answer in
+        let busy = GroupCoordinator(
+          log: replica, control: replica, scheduler: BusyScheduler(eventLoop: replica.eventLoop),
+          logger: Logger(label: "test"))
+        busy.expire(by: Ages(at: Timestamp.now.advanced(by: .seconds(8 * 86_400))), after: .seconds(7 * 86_400))
+        replica.proposeTurn()
+        answer(replica.proposedGroups?.groups.keys.sorted() ?? [])
+      }
+      #expect(left == ["b", "c"])
+    }
+  }
+
   @Test(arguments: [false, true])
   func `A group returns to the classic protocol after a passing member, also at the next leader`(
     changesLeader: Bool

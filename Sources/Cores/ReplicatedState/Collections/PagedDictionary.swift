@@ -1,4 +1,4 @@
-import LogFormat
+package import LogFormat
 
 /// A key that chooses its page in a ``PagedDictionary``.
 package protocol PageKey: Hashable, Sendable {
@@ -11,6 +11,10 @@ extension PageKey {
 }
 
 extension String: PageKey {}
+
+extension PartitionNumber: PageKey {
+  package var pageHash: Int { Int(rawValue) }
+}
 
 extension Int64: PageKey {
   /// Fibonacci hashing, which costs one multiplication.
@@ -26,7 +30,7 @@ package struct PagedDictionary<Key: PageKey, Value: Sendable>: Sequence, Sendabl
   private static var singlePageKeys: Int { 256 }
 
   /// There is none before the first key, because each append makes empty tables as placeholders.
-  private var pages: ContiguousArray<[Key: Value]> = []
+  fileprivate var pages: ContiguousArray<[Key: Value]> = []
   package private(set) var count = 0
 
   package init() {}
@@ -79,6 +83,24 @@ package struct PagedDictionary<Key: PageKey, Value: Sendable>: Sequence, Sendabl
 
   package func makeIterator() -> FlattenSequence<ContiguousArray<[Key: Value]>>.Iterator {
     pages.joined().makeIterator()
+  }
+}
+
+/// Goes through the keys of a ``PagedDictionary`` over several turns of an event loop, and holds no copy of it meanwhile. Each key that
+/// is there all the time comes at least once. Those of a small dictionary come in order, as a simulation needs it.
+package struct PageCursor<Key: PageKey & Comparable> {
+  private var nextPage = 0
+  private var keys: ArraySlice<Key> = []
+
+  package init() {}
+
+  /// The key may have been removed since its page was read.
+  package mutating func next(in dictionary: PagedDictionary<Key, some Sendable>) -> Key? {
+    while keys.isEmpty, nextPage < dictionary.pages.count {
+      keys = dictionary.pages[nextPage].keys.sorted()[...]
+      nextPage += 1
+    }
+    return keys.popFirst()
   }
 }
 

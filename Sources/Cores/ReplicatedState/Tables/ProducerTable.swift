@@ -27,25 +27,32 @@ package struct ProducerTable: Hashable, Sendable {
   package static let maximumProducers = 4096
 
   package private(set) var producers: [UInt64: State] = [:]
+  private var byLastIndex = Ranking<LogIndex, UInt64>()
 
   package mutating func apply(_ batch: RecordBatch) {
     let producer = batch.producer
     guard producer.id != 0, batch.kind == .records else { return }
     let entry = Entry(sequence: producer.sequence, count: batch.count, baseOffset: batch.baseOffset)
-    if var state = producers[producer.id], state.epoch == producer.epoch {
-      if state.batches.count == Self.batchesKept { state.batches.removeFirst() }
-      state.batches.append(entry)
-      state.lastIndex = batch.index
-      producers[producer.id] = state
-      return
-    }
-    if producers[producer.id] == nil, producers.count == Self.maximumProducers { forgetOldest() }
-    producers[producer.id] = State(epoch: producer.epoch, batches: [entry], lastIndex: batch.index)
+    var state = remove(producer.id) ?? State(epoch: producer.epoch, batches: [], lastIndex: batch.index)
+    if producers.count == Self.maximumProducers, let oldest = byLastIndex.first { remove(oldest.key) }
+    if state.epoch != producer.epoch { state.batches = [] }
+    state.epoch = producer.epoch
+    if state.batches.count == Self.batchesKept { state.batches.removeFirst() }
+    state.batches.append(entry)
+    state.lastIndex = batch.index
+    insert(state, of: producer.id)
   }
 
-  private mutating func forgetOldest() {
-    guard let oldest = producers.min(by: { $0.value.lastIndex < $1.value.lastIndex }) else { return }
-    producers[oldest.key] = nil
+  private mutating func insert(_ state: State, of id: UInt64) {
+    producers[id] = state
+    byLastIndex.insert(id, at: state.lastIndex)
+  }
+
+  @discardableResult
+  private mutating func remove(_ id: UInt64) -> State? {
+    guard let state = producers.removeValue(forKey: id) else { return nil }
+    byLastIndex.remove(id, at: state.lastIndex)
+    return state
   }
 
   // MARK: Encoding
@@ -84,7 +91,7 @@ package struct ProducerTable: Hashable, Sendable {
         else { return nil }
         state.batches.append(Entry(sequence: sequence, count: records, baseOffset: Offset(offset)))
       }
-      producers[id] = state
+      insert(state, of: id)
     }
   }
 

@@ -48,12 +48,13 @@ final class GroupCoordinator {
   /// A new leader reads the groups in slices. In one turn, a full table could cost it its leadership, and the next leader too.
   private final class Load {
     let term: Term
-    var names: ArraySlice<String>
+    var names = PageCursor<String>()
     /// There is at most one for each request in flight.
     var waiters: [(Readiness) -> Void]
 
-    init(term: Term, names: [String], waiter: @escaping (Readiness) -> Void) {
-      (self.term, self.names, waiters) = (term, names[...], [waiter])
+    init(term: Term, waiter: @escaping (Readiness) -> Void) {
+      self.term = term
+      waiters = [waiter]
     }
   }
 
@@ -107,7 +108,7 @@ final class GroupCoordinator {
       guard self.term != leading else { return next(.ready) }
       if let load = self.load, load.term == leading { return load.waiters.append(next) }
       self.reset()
-      let load = Load(term: leading, names: (self.log.groups?.groups ?? [:]).keys.sorted(), waiter: next)
+      let load = Load(term: leading, waiter: next)
       self.load = load
       self.advance(load)
     }
@@ -126,18 +127,21 @@ final class GroupCoordinator {
   private func advance(_ load: Load) {
     guard self.load === load else { return }
     guard log.termAsLeader == load.term else { return reset() }
-    while let name = load.names.popFirst() {
+    repeat {
+      guard let name = load.names.next(in: log.groups?.groups ?? [:]) else { return finish(load) }
       if let group = assignedGroup(named: name) {
-        quota[ownerOf: name] = group.header.owner
         if !group.members.isEmpty { assigned.adopt(group, named: name) }
+        quota.adopt(name, owner: group.header.owner, members: nil)
       } else if let stored = storedGroup(named: name) {
-        quota[ownerOf: name] = stored.owner
         if !stored.group.isEmpty { groups[name] = stored.group }
+        quota.adopt(name, owner: stored.owner, members: stored.group)
         timers.check(name, by: stored.group.deadline)
       }
-      guard turns.hasTime else { break }
-    }
-    guard load.names.isEmpty else { return turns.later { self.advance(load) } }
+    } while turns.hasTime
+    turns.later { self.advance(load) }
+  }
+
+  private func finish(_ load: Load) {
     (term, self.load) = (load.term, nil)
     takeBackClassicGroups()
     quota.count(groups, now: self.now)
@@ -153,7 +157,7 @@ final class GroupCoordinator {
     for (name, group) in assigned.takeReturning() {
       groups[name] = group.returningToClassicProtocol(now: now)
       timers.check(name, by: groups[name]?.deadline)
-      quota.membersChanged()
+      quota.noteChange(of: name)
     }
   }
 
@@ -351,6 +355,7 @@ final class GroupCoordinator {
       unload(name)
       return log.submit(.group(name, change), completion: completion)
     }
+    if case .forget = change { quota.noteChange(of: name) }
     changesInFlight[name, default: 0] += 1
     log.submit(.group(name, change)) { result in
       self.changesInFlight[name] = self.changesInFlight[name].flatMap { $0 > 1 ? $0 - 1 : nil }
@@ -376,7 +381,7 @@ final class GroupCoordinator {
     // Taken out of the dictionary: changed in there, its members would be copied.
     var group = groups.removeValue(forKey: name) ?? storedGroup(named: name)?.group ?? ConsumerGroup()
     let actions = body(&group)
-    quota.membersChanged()
+    quota.noteChange(of: name)
     // One that had members is kept: the log may not have yet that it has none.
     if !group.isEmpty || group.generation > 0 { groups[name] = group }
     timers.check(name, by: group.deadline)
@@ -407,6 +412,7 @@ final class GroupCoordinator {
       }
     }
     let group = group(named: name) ?? ConsumerGroup()
+    quota.noteChange(of: name)
     if group.phase == .stable { log.submit(.group(name, generation(of: group, name))) { _ in } }
   }
 
@@ -430,6 +436,7 @@ final class GroupCoordinator {
 
   private func forget(_ name: String) {
     groups[name] = nil
+    quota.noteChange(of: name)
     // A group whose first classic generation was not stored returns again, or its generations would start over.
     if !assigned.has(name), let stored = assignedGroup(named: name), !stored.members.isEmpty {
       assigned.adopt(stored, named: name)
@@ -460,13 +467,8 @@ final class GroupCoordinator {
     }
     if !isExpiringMembers { expireAssignedMembers() }
     takeBackClassicGroups()
-    if now >= nextExpiry {
-      let status = control.nodeStatus
-      let retention = status.retention.offsetsRetention
-      nextExpiry = now + min(Self.expiryInterval, TimeAmount(retention))
-      if let ages = status.deletionAges { expire(by: ages, after: retention) }
-    }
-    if now >= nextCount {
+    if now >= nextExpiry { expireUnused(from: PageCursor()) }
+    if now >= nextCount || quota.isSweeping {
       nextCount = now + Self.countInterval
       // The count must include the changes that were admitted in this turn.
       log.proposeTurn()
@@ -480,28 +482,46 @@ final class GroupCoordinator {
     if isExpiringMembers { turns.later { self.expireAssignedMembers() } }
   }
 
+  /// Each step asks for the ages again, because a hold may have begun, and puts off the next round.
+  private func expireUnused(from names: PageCursor<String>) {
+    let status = control.nodeStatus
+    let retention = status.retention.offsetsRetention
+    nextExpiry = now + min(Self.expiryInterval, TimeAmount(retention))
+    if let ages = status.deletionAges { expire(by: ages, after: retention, from: names) }
+  }
+
   /// Deletes the groups that nobody has used for the retention, and the offsets in topics that a group left as long ago.
-  /// Nobody could use a cluster that was down, so only its running time counts.
-  func expire(by ages: Ages, after retention: Duration) {
+  /// Nobody could use a cluster that was down, so only its running time counts. What has no time in this turn follows in later ones.
+  func expire(by ages: Ages, after retention: Duration, from start: PageCursor<String> = PageCursor()) {
     log.proposeTurn()
-    for name in log.proposedGroups?.groups.keys.sorted() ?? [] {
-      var deletion: Deletion?
-      if hasAssignedMembers(name) {
-        assigned.use(name) { group, _ in
-          deletion = expiredOffsets(
-            of: name, outside: group.subscribedTopics, &group.header.leftTopics, ages, retention)
-        } completion: { _ in
-        }
-      } else if groups[name]?.isEmpty == false {
-        deletion = expiredOffsets(ofClassic: name, ages, retention)
-      } else if let changedAt = log.proposedGroups?.groups[name]?.changedAt,
-        case let unused = ages.runningAge(of: changedAt), unused > retention
-      {
-        unload(name)
-        deletion = Deletion(.group(name), by: .disuse(unused, limit: retention))
-      }
-      if let deletion { log.submit(.expiry(deletion)) { _ in } }
+    var names = start
+    repeat {
+      guard let name = names.next(in: log.proposedGroups?.groups ?? [:]) else { return }
+      guard let deletion = expiry(in: name, ages, retention) else { continue }
+      quota.noteChange(of: name)
+      log.submit(.expiry(deletion)) { _ in }
+    } while turns.hasTime
+    turns.later { [leading = term, names] in
+      if self.term == leading, self.log.termAsLeader == leading { self.expireUnused(from: names) }
     }
+  }
+
+  private func expiry(in name: String, _ ages: Ages, _ retention: Duration) -> Deletion? {
+    var deletion: Deletion?
+    if hasAssignedMembers(name) {
+      assigned.use(name) { group, _ in
+        deletion = expiredOffsets(of: name, outside: group.subscribedTopics, &group.header.leftTopics, ages, retention)
+      } completion: { _ in
+      }
+    } else if groups[name]?.isEmpty == false {
+      deletion = expiredOffsets(ofClassic: name, ages, retention)
+    } else if let changedAt = log.proposedGroups?.groups[name]?.changedAt,
+      case let unused = ages.runningAge(of: changedAt), unused > retention
+    {
+      unload(name)
+      deletion = Deletion(.group(name), by: .disuse(unused, limit: retention))
+    }
+    return deletion
   }
 
   private func expiredOffsets(ofClassic name: String, _ ages: Ages, _ retention: Duration) -> Deletion? {

@@ -9,8 +9,7 @@ import ReplicatedState
 
 /// Keeps a ``GroupUsage`` up to date with the log, and asks it before a group grows. It runs on the log's event loop.
 ///
-/// Growth is counted at once. All else (deleted groups and topics, ended transactions, failed writes, other limits) is found by counting
-/// all groups again.
+/// Growth is counted at once, and freed space at the next count: see ``GroupCharges``.
 final class GroupQuota {
   /// At most what an entry that changes a group has beside the group's name and the change, in bytes.
   private static let entryOverheadBytes = 256
@@ -18,27 +17,32 @@ final class GroupQuota {
   private let log: any ReplicatedLog
   private let limiter: UsageLimiter?
   private let reports: GroupReports
-  private var usage = GroupUsage()
-  /// The size of the table at the last count; nil: the count is out of date whatever that is now.
-  private var countedBytes: Int?
+  private var charges = GroupCharges()
 
   init(log: any ReplicatedLog, limiter: UsageLimiter?, memory: MemoryShare, logger: Logger) {
     self.log = log
     self.limiter = limiter
     reports = GroupReports(logger: logger)
-    usage.memory = memory
+    charges.usage.memory = memory
   }
+
+  private var usage: GroupUsage { charges.usage }
+
+  /// Whether a count has left groups for the next one.
+  var isSweeping: Bool { charges.isSweeping }
 
   subscript(ownerOf group: String) -> String? {
     get { usage.owners[group] }
-    set { usage.owners[group] = newValue }
+    set {
+      charges.usage.owners[group] = newValue
+      noteChange(of: group)
+    }
   }
 
   func reset() {
     let memory = usage.memory
-    usage = GroupUsage()
-    usage.memory = memory
-    countedBytes = nil
+    charges = GroupCharges()
+    charges.usage.memory = memory
     reports.clear(now: log.environment.now)
   }
 
@@ -47,22 +51,28 @@ final class GroupQuota {
     return usage.uses(of: .log) + usage.uses(of: .memory)
   }
 
-  func membersChanged() { countedBytes = nil }
+  /// Call it for a change of the group's members, and for one in the log that is not admitted here.
+  func noteChange(of group: String) { charges.noteChange(of: group) }
 
-  /// Costs little while nothing changes.
+  /// Counts a group that a new leader has found in the log.
+  func adopt(_ name: String, owner: String?, members: ConsumerGroup?) {
+    readTeams()
+    charges.usage.owners[name] = owner
+    guard let table = log.proposedGroups, let transactions = log.proposedTransactions else { return }
+    charges.count(name, table, transactions, heldBytes: Self.heldBytes(of: members, named: name))
+  }
+
   func count(_ groups: [String: ConsumerGroup], now: NIODeadline) {
     defer { reports.show(usage, now: now) }
     readLimit()
-    let limits = limiter?.file.contents ?? usage.limits
-    guard let table = log.proposedGroups, let transactions = log.proposedTransactions,
-      table.byteCount != countedBytes || limits != usage.limits
-    else { return }
-    let stored = table.bytesByGroup(after: transactions)
-    var held: [String: Int] = [:]
-    for (name, group) in groups where !group.isEmpty { held[name] = name.utf8.count + group.byteCount }
-    usage.count([.log: stored, .memory: held], limits: limits)
-    // An open transaction may abort, which leaves the table as it is.
-    countedBytes = stored.values.reduce(0, +) == table.byteCount ? table.byteCount : nil
+    readTeams()
+    guard let table = log.proposedGroups, let transactions = log.proposedTransactions else { return }
+    charges.count(table, transactions) { Self.heldBytes(of: groups[$0], named: $0) }
+  }
+
+  private static func heldBytes(of group: ConsumerGroup?, named name: String) -> Int {
+    guard let group, !group.isEmpty else { return 0 }
+    return name.utf8.count + group.byteCount
   }
 
   /// Counts what a change adds to the log, unless that is too much.
@@ -76,9 +86,8 @@ final class GroupQuota {
     if case .generation(let bytes) = change { entryBytes = bytes.readableBytes }
     if case .records = change { entryBytes = GroupChanges([("", change)]).encoded().readableBytes }
     try checkEntry(of: entryBytes, name, client)
-    guard growth > 0 else { return growth }
-    try check(growth, in: .log, name, client)
-    add(growth, in: .log, name, client)
+    if growth > 0 { try check(growth, in: .log, name, client) }
+    charges.add(growth, in: .log, to: name, by: client?.user)
     return growth
   }
 
@@ -105,15 +114,12 @@ final class GroupQuota {
       ConsumerGroup.bytes(of: request.protocols) - (known.map { ConsumerGroup.bytes(of: $0.protocols) } ?? 0)
       + (group.isEmpty ? name.utf8.count : 0)
     try check(held, in: .memory, name, client)
-    add(held, in: .memory, name, client)
+    charges.add(held, in: .memory, to: name, by: client.user)
   }
 
-  private func readLimit() { usage.setLimit(of: .groups, by: log) }
+  private func readLimit() { charges.usage.setLimit(of: .groups, by: log) }
 
-  private func add(_ bytes: Int, in store: GroupUsage.Store, _ name: String, _ client: GroupClient?) {
-    usage.add(bytes, in: store, for: usage.team(of: name, user: client?.user))
-    countedBytes = nil
-  }
+  private func readTeams() { if let limiter { charges.setLimits(limiter.file.contents) } }
 
   private func checkEntry(of bytes: Int, _ name: String, _ client: GroupClient?) throws(GroupRefusal) {
     let limit = log.batchLimits.maximumBatchBytes - Self.entryOverheadBytes - name.utf8.count

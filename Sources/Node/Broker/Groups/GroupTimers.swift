@@ -1,8 +1,10 @@
 import NIOCore
+import ReplicatedState
 
 /// When each group has to be looked at, at the latest. Asking 10,000 groups for their deadlines at every tick would hold up the event loop.
 struct GroupTimers {
   private var deadlines: [String: NIODeadline] = [:]
+  private var order = Ranking<NIODeadline, String>()
 
   func has(_ group: String) -> Bool { deadlines[group] != nil }
 
@@ -10,13 +12,20 @@ struct GroupTimers {
   mutating func check(_ group: String, by deadline: NIODeadline?) {
     // First removed, so that a deleted group's spelling of the name does not stay as the key.
     let earlier = deadlines.removeValue(forKey: group)
-    deadlines[group] = deadline.map { min($0, earlier ?? $0) } ?? earlier
+    if let earlier { order.remove(group, at: earlier) }
+    guard let due = deadline.map({ min($0, earlier ?? $0) }) ?? earlier else { return }
+    deadlines[group] = due
+    order.insert(group, at: due)
   }
 
   /// In order.
   mutating func takeExpired(at now: NIODeadline) -> [String] {
-    let expired = deadlines.compactMap { $0.value <= now ? $0.key : nil }.sorted()
-    for group in expired { deadlines[group] = nil }
-    return expired
+    var expired: [String] = []
+    while let first = order.first, first.rank <= now {
+      order.remove(first.key, at: first.rank)
+      deadlines[first.key] = nil
+      expired.append(first.key)
+    }
+    return expired.sorted()
   }
 }

@@ -53,7 +53,7 @@ struct GroupUsage {
   /// The lower limits that follow from the voters' memory, for new groups and for those that exist.
   private var memoryLimits: (new: Int, existing: Int)?
   /// Users, by the names of their groups.
-  var owners: [String: String] = [:]
+  var owners = PagedDictionary<String, String>()
   private(set) var used: [Store: [Team: Int]] = [:]
   private var totals: [Store: Int] = [:]
 
@@ -115,25 +115,11 @@ struct GroupUsage {
     return .share(store, wanted: wanted, limit: limit, lacksMemory: lacksMemory)
   }
 
-  /// Space that is freed shows only at the next ``count(_:limits:)``.
-  mutating func add(_ bytes: Int, in store: Store, for team: Team) {
-    if bytes > 0 { adjust(by: bytes, in: store, for: team) }
-  }
-
-  /// Counts growth or freed space, for a caller that knows both exactly.
+  /// Counts growth or freed space.
   mutating func adjust(by bytes: Int, in store: Store, for team: Team) {
     let sum = (used[store]?[team] ?? 0) + bytes
     used[store, default: [:]][team] = sum == 0 ? nil : sum
     totals[store, default: 0] += bytes
-  }
-
-  /// Starts again from the bytes that each group has.
-  mutating func count(_ bytes: [Store: [String: Int]], limits: UsageLimits) {
-    (self.limits, used, totals) = (limits, [:], [:])
-    owners = owners.filter { name, _ in bytes.values.contains { $0[name] != nil } }
-    for (store, groups) in bytes {
-      for (name, bytes) in groups { add(bytes, in: store, for: team(of: name)) }
-    }
   }
 }
 

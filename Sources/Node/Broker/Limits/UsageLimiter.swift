@@ -33,7 +33,7 @@ extension UsageLimits {
         name: topic.name, partitions: partitions ?? topic.partitions.count,
         keeps: (settings ?? topic.settings).keptBytes)
     case .undelete(let id, let name):
-      guard let topic = table.deletedTopics.first(where: { $0.id == id }) else { return }
+      guard let topic = table.deletedTopic(id) else { return }
       (before, after) = (nil, Usage(name: name, partitions: topic.partitions.count, keeps: topic.settings.keptBytes))
     case .delete, .softDelete, .moveStarts: return
     }

@@ -36,7 +36,7 @@ extension Command {
 extension TopicTable {
   fileprivate func subjects(destroyedBy change: TopicChange) -> [Deletion.Subject] {
     switch change {
-    case .delete(let id): (topic(id) ?? deletedTopics.first { $0.id == id }).map { [.topic(id, $0.name)] } ?? []
+    case .delete(let id): (topic(id) ?? deletedTopic(id)).map { [.topic(id, $0.name)] } ?? []
     case .moveStarts(_, _, let starts): starts.sorted { $0.key < $1.key }.compactMap { records(of: $0, before: $1) }
     case .create, .alter, .softDelete, .undelete: []
     }

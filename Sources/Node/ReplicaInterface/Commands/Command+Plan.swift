@@ -77,7 +77,7 @@ extension Command {
       let growth: StateBudget.Growth = if case .transaction(_, .start) = self { .newRows } else { .existingRows }
       state.assumeLimits(
         groupBytes: budget.limit(of: .groups, for: .existingRows),
-        transactionBytes: budget.transactionBytes(for: growth))
+        transactionBytes: budget.limit(of: .transactions, for: growth))
     }
     switch self {
     case .topic(let change): return try Self.plan(change, state, context)
@@ -155,7 +155,8 @@ extension Command {
   /// Deleted topics count against the limit on partitions, and give way to new ones, the oldest first.
   private static func purges(freeing wanted: Int, in topics: TopicTable) throws(Failure) -> [TopicChange] {
     var (wanted, purges) = (wanted, [TopicChange]())
-    for topic in topics.deletedTopics where wanted > TopicTable.maximumPartitions {
+    for topic in topics.topicsByDeletion {
+      guard wanted > TopicTable.maximumPartitions else { break }
       purges.append(.delete(id: topic.id))
       wanted -= topic.partitions.count
     }

@@ -69,11 +69,6 @@ package struct StateBudget: Sendable {
     return limits
   }
 
-  /// Returns the size beyond which a request evicts idle transactional IDs. Less memory evicts no more than the request adds.
-  func transactionBytes(for growth: Growth) -> Int {
-    min(max(limit(of: .transactions, for: growth), sizes.used(of: .transactions)), sizes.limits.transactionBytes)
-  }
-
   /// Whether more records would need more memory than there is.
   package var refusesRecords: Bool { sizes.fileBytes > 0 && sizes.fileBytes >= limit(of: .files) }
 

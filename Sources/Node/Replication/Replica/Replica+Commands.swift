@@ -90,6 +90,8 @@ extension Replica {
   }
 
   private static let idleCheckSeconds: UInt64 = 60
+  /// Each expiry is an entry of its own, and this many take a few milliseconds.
+  private static let expiriesPerTurn = 128
 
   /// Aborts transactions that have timed out, for consumers wait behind them.
   func expireTransactions() {
@@ -98,12 +100,18 @@ extension Replica {
       logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
       submit(.transaction(name, .expire)) { _ in }
     }
-    // Idle IDs are kept for a week, and may be a million.
-    guard (environment.now.uptimeNanoseconds / 1_000_000_000).isMultiple(of: Self.idleCheckSeconds),
-      let ages = nodeStatus.deletionAges
-    else {
-      return
+    if (environment.now.uptimeNanoseconds / 1_000_000_000).isMultiple(of: Self.idleCheckSeconds) { expireIdleIDs() }
+  }
+
+  /// A million may be due together, as after a hold. So the next ones wait until these are committed.
+  private func expireIdleIDs() {
+    guard state.isLeader, let ages = nodeStatus.deletionAges else { return }
+    let expiries = state.views.proposed.transactions?.expiries(by: ages, atMost: Self.expiriesPerTurn) ?? []
+    for (index, deletion) in expiries.enumerated() {
+      submit(.expiry(deletion)) { [self] result in
+        guard index == Self.expiriesPerTurn - 1, case .success = result else { return }
+        eventLoop.execute { self.expireIdleIDs() }
+      }
     }
-    for deletion in state.views.proposed.transactions?.expiries(by: ages) ?? [] { submit(.expiry(deletion)) { _ in } }
   }
 }

@@ -51,7 +51,7 @@ extension GroupTable {
       let records = length & Self.hasRecords == 0 ? [:] : try Self.readRecords(from: &buffer)
       // A copy: a slice would keep the whole checkpoint alive.
       group.apply(.records(generation: ByteBuffer(bytes: generation.readableBytesView), records))
-      group.apply(.offsets(try buffer.readOffsets()))
+      apply(.offsets(try buffer.readOffsets()), to: &group)
       insert(group, named: name)
     }
     guard byteCount <= StateLimits.largest.groupBytes else { throw .invalid("the groups have \(byteCount) bytes") }

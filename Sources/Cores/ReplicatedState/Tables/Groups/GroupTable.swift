@@ -20,6 +20,8 @@ package struct GroupTable: Hashable, Sendable {
   /// Its keys are equal if Unicode says so, as in every release that applies the same entries. The coordinator keeps a second
   /// spelling of a name away.
   package private(set) var groups = PagedDictionary<String, Group>()
+  /// How many groups have an offset in each partition, so that the deletion of a topic need not look at every offset.
+  private var offsetCounts = PagedDictionary<PartitionNumber, Int>()
   /// The encoded size of the groups.
   package private(set) var byteCount = 0
   /// For ``byteCount``: see ``StateLimits``.
@@ -44,16 +46,9 @@ package struct GroupTable: Hashable, Sendable {
     return name.utf8.count - stored.utf8.count + group.growth(by: change)
   }
 
-  /// The bytes of each group, with what open transactions add to it if they commit.
-  package func bytesByGroup(after transactions: TransactionTable) -> [String: Int] {
-    var bytes = [String: Int](minimumCapacity: groups.count)
-    for (name, group) in groups { bytes[name] = name.utf8.count + group.byteCount }
-    for session in transactions.sessionsWithOffsets {
-      for (name, change) in session.groupChanges.changes {
-        bytes[name, default: 0] += max(0, growth(by: change, of: name))
-      }
-    }
-    return bytes
+  /// Returns the bytes that open transactions add to the group if they commit.
+  package func growth(of name: String, after transactions: TransactionTable) -> Int {
+    transactions.pendingCommits(of: name).reduce(0) { $0 + max(0, growth(by: .offsets($1), of: name)) }
   }
 
   mutating func apply(_ changes: GroupChanges, at time: Timestamp) {
@@ -62,11 +57,27 @@ package struct GroupTable: Hashable, Sendable {
       let growth = growth(by: change, of: name)
       guard growth <= 0 || byteCount + growth <= limit else { continue }
       var group = remove(name) ?? Group()
+      apply(change, to: &group)
       guard change != .delete else { continue }
-      group.apply(change)
       group.changedAt = time
       insert(group, named: name)
     }
+  }
+
+  /// Changes a group that is taken out of the table, or is not in it yet.
+  mutating func apply(_ change: GroupChange, to group: inout Group) {
+    switch change {
+    case .offsets(let new): for number in new.keys where group.offsets[number] == nil { countOffset(1, in: number) }
+    case .forget(let old): for number in Set(old) where group.offsets[number] != nil { countOffset(-1, in: number) }
+    case .delete: for number in group.offsets.keys { countOffset(-1, in: number) }
+    case .generation, .records: break
+    }
+    group.apply(change)
+  }
+
+  private mutating func countOffset(_ difference: Int, in partition: PartitionNumber) {
+    let count = (offsetCounts[partition] ?? 0) + difference
+    offsetCounts[partition] = count == 0 ? nil : count
   }
 
   private mutating func remove(_ name: String) -> Group? {
@@ -81,10 +92,14 @@ package struct GroupTable: Hashable, Sendable {
 
   /// Forgets offsets in partitions that `table` no longer has. Call it after the deletion of a topic.
   mutating func removeDeleted(from table: TopicTable) {
+    let deleted = Set(offsetCounts.keys.filter { !table.contains($0) })
+    guard !deleted.isEmpty else { return }
     for (name, group) in groups {
-      let deleted = group.offsets.keys.filter { !table.contains($0) }
-      guard !deleted.isEmpty, var group = remove(name) else { continue }
-      group.apply(.forget(deleted))
+      let lost: [PartitionNumber] =
+        deleted.count < group.offsets.count
+        ? deleted.filter { group.offsets[$0] != nil } : group.offsets.keys.filter(deleted.contains)
+      guard !lost.isEmpty, var group = remove(name) else { continue }
+      apply(.forget(lost), to: &group)
       insert(group, named: name)
     }
   }

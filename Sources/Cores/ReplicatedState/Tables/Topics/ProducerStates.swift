@@ -3,7 +3,7 @@ import LogFormat
 /// The state of each producer-partition pair in ``TopicProducers``, in the order of their newest batches.
 ///
 /// A pair takes a slot of fixed size and no allocation of its own, and copies share pages. The slots are a doubly linked list, so the
-/// pair that was silent longest is known without a search.
+/// pair that was silent longest is known without a search. A second list for each partition does the same for a deleted topic.
 struct ProducerStates: Sequence, Hashable, Sendable {
   typealias Pair = TopicProducers.Pair
   typealias Entry = TopicProducers.Entry
@@ -42,12 +42,15 @@ struct ProducerStates: Sequence, Hashable, Sendable {
     var older = ProducerStates.none
     /// In a free slot, the next free one.
     var newer = ProducerStates.none
+    var previousInPartition = ProducerStates.none
+    var nextInPartition = ProducerStates.none
   }
 
   private static let none = -1 as Int32
 
   private var slots = ChunkedArray<Slot>()
   private var positions = PagedDictionary<Pair, Int32>()
+  private var firstInPartition = PagedDictionary<PartitionNumber, Int32>()
   private var (first, last, free) = (Self.none, Self.none, Self.none)
 
   var count: Int { positions.count }
@@ -61,12 +64,13 @@ struct ProducerStates: Sequence, Hashable, Sendable {
   /// - Returns: false if the pair is not there.
   mutating func touch(_ pair: Pair, epoch: Int16, _ batch: Entry, time: UInt64) -> Bool {
     guard let position = positions[pair] else { return false }
-    var state = slots[Int(position)].state
-    if state.epoch != epoch { state.batches = Batches() }
-    (state.epoch, state.time) = (epoch, time)
-    state.batches.append(batch)
+    var slot = slots[Int(position)]
+    if slot.state.epoch != epoch { slot.state.batches = Batches() }
+    slot.state.epoch = epoch
+    slot.state.time = time
+    slot.state.batches.append(batch)
     unlink(position)
-    link(state, at: position)
+    link(slot, at: position)
     return true
   }
 
@@ -80,7 +84,10 @@ struct ProducerStates: Sequence, Hashable, Sendable {
       free = slots[Int(position)].newer
     }
     positions[state.pair] = position
-    link(state, at: position)
+    let next = firstInPartition[state.pair.partition] ?? Self.none
+    if next != Self.none { slots[Int(next)].previousInPartition = position }
+    firstInPartition[state.pair.partition] = position
+    link(Slot(state: state, nextInPartition: next), at: position)
   }
 
   mutating func removeOldest() { if let oldest { remove(oldest.pair) } }
@@ -88,8 +95,22 @@ struct ProducerStates: Sequence, Hashable, Sendable {
   mutating func remove(_ pair: Pair) {
     guard let position = positions.removeValue(forKey: pair) else { return }
     unlink(position)
+    let previous = slots[Int(position)].previousInPartition
+    let next = slots[Int(position)].nextInPartition
+    if next != Self.none { slots[Int(next)].previousInPartition = previous }
+    if previous == Self.none {
+      firstInPartition[pair.partition] = next == Self.none ? nil : next
+    } else {
+      slots[Int(previous)].nextInPartition = next
+    }
     slots[Int(position)].newer = free
     free = position
+  }
+
+  mutating func removePartitions(where isRemoved: (PartitionNumber) -> Bool) {
+    for partition in firstInPartition.keys.filter(isRemoved) {
+      while let position = firstInPartition[partition] { remove(slots[Int(position)].state.pair) }
+    }
   }
 
   private mutating func unlink(_ position: Int32) {
@@ -98,8 +119,11 @@ struct ProducerStates: Sequence, Hashable, Sendable {
     if newer == Self.none { last = older } else { slots[Int(newer)].older = older }
   }
 
-  private mutating func link(_ state: State, at position: Int32) {
-    slots[Int(position)] = Slot(state: state, older: last)
+  private mutating func link(_ slot: Slot, at position: Int32) {
+    var slot = slot
+    slot.older = last
+    slot.newer = Self.none
+    slots[Int(position)] = slot
     if last == Self.none { first = position } else { slots[Int(last)].newer = position }
     last = position
   }

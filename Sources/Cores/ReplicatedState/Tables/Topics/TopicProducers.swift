@@ -115,8 +115,7 @@ package struct TopicProducers: Hashable, Sendable {
 
   /// Forgets the partitions that `table` no longer has. Call it after the deletion of a topic.
   package mutating func removeDeleted(from table: TopicTable) {
-    let deleted = Array(states.lazy.map(\.pair).filter { !table.contains($0.partition) })
-    for pair in deleted { states.remove(pair) }
+    states.removePartitions { !table.contains($0) }
   }
 
   /// For how long no pair can go for a new one, when there are as many as can be; nil if one can go.

@@ -84,9 +84,11 @@ extension TopicTable {
       guard let slot = topicIndex(of: id) else { return }
       byName.remove(at: indexByName(of: topics[slot].name))
       topics[slot].deletedAt = time
+      byDeletion.insert(UInt32(slot), at: indexByDeletion(of: slot))
     case .undelete(let id, let name):
       guard let slot = topicIndex(of: id) else { return }
       byName.insert(UInt32(slot), at: indexByName(of: name))
+      byDeletion.remove(at: indexByDeletion(of: slot))
       topics[slot].name = name
       topics[slot].deletedAt = nil
     case .moveStarts(let log, let index, let starts):
@@ -113,9 +115,8 @@ extension TopicTable {
     }
     byName = byName.compactMap(moved)
     byID = byID.compactMap(moved)
-    var rest = ChunkedArray<Topic>()
-    for slot in topics.indices where slot != removed { rest.append(topics[slot]) }
-    topics = rest
+    byDeletion = byDeletion.compactMap(moved)
+    topics.remove(at: removed)
     var kept = ChunkedArray<Row>()
     for row in rows { if let topic = moved(row.topic) { kept.append(Row(partition: row.partition, topic: topic)) } }
     rows = kept

@@ -104,6 +104,9 @@ extension TopicTable {
       topics[Int($0)].name < topics[Int($1)].name
     }
     byID = (0..<UInt32(count)).sorted { topics[Int($0)].id < topics[Int($1)].id }
+    byDeletion = (0..<UInt32(count)).filter { topics[Int($0)].deletedAt != nil }.sorted {
+      deletionRank(of: $0) < deletionRank(of: $1)
+    }
     for (one, next) in zip(byName, byName.dropFirst()) where topics[Int(one)].name == topics[Int(next)].name {
       throw .invalid("two topics have the name \"\(topics[Int(one)].name)\"")
     }

@@ -27,6 +27,8 @@ package struct TopicTable: Hashable, Sendable {
   /// Indices in `topics`, sorted by name (without deleted topics) and by id. A dictionary of names would cost more than the topics do.
   var byName: [UInt32] = []
   var byID: [UInt32] = []
+  /// The indices of the deleted topics, sorted by ``deletionRank(of:)``.
+  var byDeletion: [UInt32] = []
   /// The number of the next partition that is created.
   package var nextNumber = PartitionNumber(PartitionNumber.log.rawValue + 1)
 
@@ -59,12 +61,18 @@ package struct TopicTable: Hashable, Sendable {
     topicIndex(of: id).flatMap { topics[$0].deletedAt == nil ? topics[$0] : nil }
   }
 
-  private var hasDeletedTopics: Bool { byName.count < topics.count }
+  private var hasDeletedTopics: Bool { !byDeletion.isEmpty }
 
   /// Those that can still come back, in the order of their deletion.
-  package var deletedTopics: [Topic] {
-    guard hasDeletedTopics else { return [] }
-    return topics.compactMap { topic in topic.deletedAt.map { (topic, $0) } }.sorted { $0.1 < $1.1 }.map(\.0)
+  package var deletedTopics: [Topic] { Array(topicsByDeletion) }
+
+  /// The same for a caller that needs only the first few.
+  package var topicsByDeletion: some RandomAccessCollection<Topic> {
+    byDeletion.lazy.map { [topics] in topics[Int($0)] }
+  }
+
+  package func deletedTopic(_ id: TopicID) -> Topic? {
+    topicIndex(of: id).flatMap { topics[$0].deletedAt == nil ? nil : topics[$0] }
   }
 
   /// Whether the partition exists, and its topic is not deleted.
@@ -180,5 +188,15 @@ package struct TopicTable: Hashable, Sendable {
   /// Where it is in `byID`, or would be.
   func indexByID(of id: TopicID) -> Int {
     byID.sortedIndex { topics[Int($0)].id < id }
+  }
+
+  /// Where the deleted topic at this index of `topics` is in `byDeletion`, or would be.
+  func indexByDeletion(of slot: Int) -> Int {
+    let rank = deletionRank(of: UInt32(slot))
+    return byDeletion.sortedIndex { deletionRank(of: $0) < rank }
+  }
+
+  func deletionRank(of slot: UInt32) -> (microseconds: Int64, slot: UInt32) {
+    (topics[Int(slot)].deletedAt?.microseconds ?? .max, slot)
   }
 }

@@ -68,6 +68,8 @@ package struct TransactionPlanner {
   fileprivate static let retention = Duration.seconds(7 * 24 * 3600)
   /// The size of a marker in an entry, in bytes: its one record has 17.
   private static let markerBytes = RecordBatch.topicOverheadBytes + 17
+  /// Open transactions may exceed the table's limit by this share of it, so that new IDs cannot take their space.
+  private static let reserveShare = 16
 
   private let state: DerivedState
   private let now: Timestamp
@@ -163,7 +165,7 @@ package struct TransactionPlanner {
       }
     } else {
       let session = Session(name: name, producer: producer, timeoutMilliseconds: timeout, since: now)
-      entries = try freeCapacity(for: session.encodedBytes, sparing: name)
+      entries = try freeCapacity(for: session.encodedBytes, within: capacity.forNewIDs, sparing: name)
     }
     return (entries + [entry(.start(name: name, producer, previous: current, timeoutMilliseconds: timeout))], producer)
   }
@@ -175,19 +177,28 @@ package struct TransactionPlanner {
     let change = entry(.add(name: session.name, partitions: partitions, offsets: offsets))
     let endBytes = BatchLayout.topicsPayload + grown.partitions.count * Self.markerBytes
     guard max(change.byteCount, endBytes) <= maximumEntryBytes else { throw .tooLarge }
-    return try freeCapacity(for: grown.encodedBytes - session.encodedBytes, sparing: session.name) + [change]
+    let growth = grown.encodedBytes - session.encodedBytes
+    return try freeCapacity(for: growth, within: capacity.forTransactions, sparing: session.name) + [change]
+  }
+
+  /// In bytes. No member reads a table that is larger than the largest limit.
+  private var capacity: (forNewIDs: Int, forTransactions: Int) {
+    let reserve = state.transactions.limit / Self.reserveShare
+    let whole = min(state.transactions.limit + reserve, StateLimits.largest.transactionBytes)
+    return (whole - reserve, whole)
   }
 
   /// Some programs use a new name for each transaction. The longest idle ones go early, but none whose producer may still be retrying.
-  private func freeCapacity(for bytes: Int, sparing name: String) throws(TransactionRefusal) -> [RecordBatch] {
-    var missing = state.transactions.byteCount + bytes - state.transactions.limit
-    guard missing > 0, bytes > 0 else { return [] }
+  /// A request evicts no more than it adds, also if the limit was lowered.
+  private func freeCapacity(
+    for bytes: Int, within limit: Int, sparing name: String
+  ) throws(TransactionRefusal) -> [RecordBatch] {
+    var missing = min(bytes, state.transactions.byteCount + bytes - limit)
+    guard missing > 0 else { return [] }
     guard !isHeld() else { throw .full }
-    let idle = state.transactions.sessions.values.filter {
-      $0.phase != .open && $0.name != name && $0.age(at: now) > TopicProducers.protection
-    }
     var entries: [RecordBatch] = []
-    for session in idle.sorted(by: { $0.since < $1.since }) {
+    for idle in state.transactions.idle(longerThan: TopicProducers.protection, at: now) where idle.key != name {
+      guard let session = state.transactions.sessions[idle.key] else { continue }
       entries.append(entry(.forget(name: session.name)))
       missing -= session.encodedBytes
       if missing <= 0 { return entries }
@@ -225,14 +236,16 @@ extension TransactionTable {
   /// Names whose transaction has timed out.
   package func overdue(at now: Timestamp) -> [String] { openSessions.filter { $0.isOverdue(at: now) }.map(\.name) }
 
-  /// Returns the expiries of the transactional IDs that nobody has used for their retention.
-  package func expiries(by ages: Ages) -> [Deletion] {
+  /// Returns the expiries of the transactional IDs that nobody has used for their retention, the earliest first.
+  package func expiries(by ages: Ages, atMost count: Int = .max) -> [Deletion] {
     let limit = TransactionPlanner.retention
-    return sessions.values.filter {
-      $0.phase != .open && $0.isOverdue(at: ages.now) && ages.runningAge(of: $0.since) > limit
+    var expiries: [Deletion] = []
+    for idle in idle(longerThan: limit, at: ages.now) {
+      guard expiries.count < count else { break }
+      let unused = ages.runningAge(of: idle.rank)
+      if unused > limit { expiries.append(Deletion(.transactionalID(idle.key), by: .disuse(unused, limit: limit))) }
     }
-    .sorted { $0.name < $1.name }
-    .map { Deletion(.transactionalID($0.name), by: .disuse(ages.runningAge(of: $0.since), limit: limit)) }
+    return expiries
   }
 
   fileprivate func session(_ name: String, of producer: ProducerEpoch) throws(TransactionRefusal) -> Session {

@@ -39,6 +39,10 @@ package struct TransactionTable: Hashable, Sendable {
   private var names = PagedDictionary<Int64, String>()
   /// The names of those with an open transaction. They are few, so frequent questions need not look at all.
   private var openNames: Set<String> = []
+  /// The names of the others, by ``Session/since``.
+  private var idleNames = Ranking<Timestamp, String>()
+  /// The names of those whose open transaction has offsets of a group, by the group's name.
+  private var namesByGroup: [String: Set<String>] = [:]
   /// The encoded size of the sessions.
   package private(set) var byteCount = 0
   /// For ``byteCount``: see ``StateLimits``.
@@ -59,7 +63,7 @@ package struct TransactionTable: Hashable, Sendable {
 
   /// How an open transaction that has offsets of the group spells its name.
   package func pendingSpelling(ofGroup name: String) -> String? {
-    sessionsWithOffsets.lazy.compactMap { $0.offsets.keys.first { $0 == name } }.first
+    namesByGroup[name]?.first.flatMap { sessions[$0] }?.offsets.keys.first { $0 == name }
   }
 
   /// Kafka's last stable offset: every transaction with records before it has ended.
@@ -76,11 +80,22 @@ package struct TransactionTable: Hashable, Sendable {
 
   /// The partitions in which an open transaction is about to move the group's offset.
   package func pendingOffsets(of group: String) -> Set<PartitionNumber> {
-    Set(sessionsWithOffsets.compactMap { $0.offsets[group]?.keys }.joined())
+    Set(pendingCommits(of: group).flatMap(\.keys))
+  }
+
+  package var groupsWithPendingOffsets: some Sequence<String> { namesByGroup.keys }
+
+  /// Returns the group's offsets in each open transaction that has some.
+  func pendingCommits(of group: String) -> [Offsets] {
+    namesByGroup[group]?.compactMap { sessions[$0]?.offsets[group] } ?? []
   }
 
   var openSessions: [Session] { openNames.compactMap { sessions[$0] } }
-  var sessionsWithOffsets: [Session] { openSessions.filter { !$0.offsets.isEmpty } }
+
+  /// Returns the names without an open transaction whose ``Session/age(at:)`` exceeds `age`, the earliest first.
+  func idle(longerThan age: Duration, at now: Timestamp) -> some Sequence<Ranking<Timestamp, String>.Entry> {
+    idleNames.entries(outside: now.advanced(by: .zero - age)...now.advanced(by: age))
+  }
 
   package func session(of producer: Int64) -> Session? { names[producer].flatMap { sessions[$0] } }
 
@@ -162,15 +177,22 @@ package struct TransactionTable: Hashable, Sendable {
     remove(session.name)
     sessions[session.name] = session
     names[session.producer.id] = session.name
-    if session.phase == .open { openNames.insert(session.name) }
     byteCount += session.encodedBytes
+    guard session.phase == .open else { return idleNames.insert(session.name, at: session.since) }
+    openNames.insert(session.name)
+    for group in session.offsets.keys { namesByGroup[group, default: []].insert(session.name) }
   }
 
   private mutating func remove(_ name: String) {
     guard let session = sessions.removeValue(forKey: name) else { return }
     names[session.producer.id] = nil
-    openNames.remove(name)
     byteCount -= session.encodedBytes
+    guard session.phase == .open else { return idleNames.remove(name, at: session.since) }
+    openNames.remove(name)
+    for group in session.offsets.keys {
+      namesByGroup[group]?.remove(name)
+      if namesByGroup[group]?.isEmpty == true { namesByGroup[group] = nil }
+    }
   }
 }
 

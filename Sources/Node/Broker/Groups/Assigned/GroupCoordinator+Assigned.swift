@@ -61,6 +61,7 @@ extension GroupCoordinator {
         try AssignedGroup(converting: group(named: name) ?? ConsumerGroup(), assigned.topics, now: now)
       }
     groups[name] = nil
+    quota.noteChange(of: name)
     assigned.adopt(group, named: name)
   }
 
