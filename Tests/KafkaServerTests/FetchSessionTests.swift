@@ -203,10 +203,11 @@ import Testing
     ]
     var budget = FetchSessionBudget(capacity: 100)
     for (time, row) in table.enumerated() {
-      let evicted = budget.reserve(row.bytes, for: row.id, of: .user(row.team), at: .uptimeNanoseconds(UInt64(time)))
+      let now = NIODeadline.uptimeNanoseconds(0) + .seconds(Int64(time))
+      let evicted = budget.reserve(row.bytes, for: row.id, of: .user(row.team), at: now)
       #expect(evicted == row.evicted && budget.bytes <= 100, "row \(time)")
     }
-    let later = NIODeadline.uptimeNanoseconds(100) + FetchSessionBudget.idleTimeout
+    let later = NIODeadline.uptimeNanoseconds(0) + .seconds(100) + FetchSessionBudget.idleTimeout
     budget.touch(8, at: later)
     #expect(budget.idleSessions(at: later) == [1])
     for id: Int32 in [1, 8, 8] { budget.release(id) }
