@@ -96,8 +96,8 @@ extension FuzzTarget {
   }
 
   private static func requireRoundTrip(of record: TopicRecord) throws {
-    var body = ByteBuffer(string: #"{"record":"#)
-    JSONRecords.write(record, at: Offset(0), to: &body)
+    var body = ByteBuffer(string: #"{"record":{"#)
+    record.withView(at: Offset(0)) { JSONRecords.finishObject(with: $0, in: &body) }
     body.writeString("}")
     let text = String(buffer: body)
     try require(!body.readableBytesView.contains { $0 == 0x0A || $0 == 0x0D }, "\(text) has a line break")
@@ -105,7 +105,7 @@ extension FuzzTarget {
     let read = try JSONRecords.produceRequest(body, now: epoch).records
     var expected = record
     expected.timestamp = Timestamp(milliseconds: record.timestamp.milliseconds)
-    if read != [expected], let value = record.value, JSONReader.isValue(value) {
+    if read != [expected], let value = record.value, value.withUnsafeReadableBytes(JSONScanner.isValue) {
       // Only the white space of a value in JSON may change.
       let blanked = value.readableBytesView.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
       expected.value = ByteBuffer(bytes: blanked.drop { $0 <= 0x20 }.reversed().drop { $0 <= 0x20 }.reversed())

@@ -71,9 +71,9 @@ struct JSONRecordsTests {
       (#"1,"offset":0"#, #""value_text":"1,\"offset\":0""#),
     ] as [(String?, String)])
   func written(value: String?, expected: String) {
-    var buffer = ByteBuffer()
-    JSONRecords.write(
-      TopicRecord(value: value.map { ByteBuffer(string: $0) }, timestamp: Self.now), at: Offset(3), to: &buffer)
+    var buffer = ByteBuffer(string: "{")
+    let record = TopicRecord(value: value.map { ByteBuffer(string: $0) }, timestamp: Self.now)
+    record.withView(at: Offset(3)) { JSONRecords.finishObject(with: $0, in: &buffer) }
     #expect(String(buffer: buffer) == #"{"offset":3,"timestamp":9,\#(expected)}"#)
   }
 }

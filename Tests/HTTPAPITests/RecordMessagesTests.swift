@@ -84,10 +84,11 @@ struct RecordMessagesTests {
   @Test("a record that is no text comes as base64, under another name")
   func binaryAmongText() throws {
     let record = TopicRecord(value: ByteBuffer(bytes: [0xFF, 0xFE]), timestamp: .now)
-    let text = RecordMessages.Record(record, at: Offset(0), .text)
-    #expect(text.value == nil && text.base64 == "//4=")
-    let base64 = RecordMessages.Record(record, at: Offset(0), .base64)
-    #expect(base64.value == "//4=" && base64.base64 == nil)
+    for (values, name) in [(HTTPValues.text, "value_base64"), (.base64, "value")] {
+      var buffer = ByteBuffer()
+      record.withView(at: Offset(0)) { EncodedRecords.write(valueOf: $0, values, to: &buffer) }
+      #expect(String(buffer: buffer) == #"{"offset":0,"\#(name)":"//4="}"#)
+    }
   }
 
   /// Seconds since 1970 by `date -d TEXT +%s`.

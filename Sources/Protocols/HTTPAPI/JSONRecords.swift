@@ -1,4 +1,3 @@
-import FoundationEssentials
 import LogFormat
 import NIOCore
 
@@ -127,106 +126,81 @@ enum JSONRecords {
 
   // MARK: Writing
 
-  static func page(_ read: ConsumedRecords) -> ByteBuffer {
-    var buffer = ByteBuffer(string: #"{"end_offset":\#(read.end),"next_offset":\#(read.next),"records":["#)
-    for (number, (offset, record)) in read.records.enumerated() {
-      if number > 0 { buffer.writeString(",") }
-      write(record, at: offset, to: &buffer)
-    }
-    buffer.writeString("]}\n")
-    return buffer
-  }
-
-  /// One object on one line, as an event needs it.
-  static func write(_ record: TopicRecord, at offset: Offset, in partition: Int? = nil, to buffer: inout ByteBuffer) {
-    buffer.writeString(partition.map { #"{"partition":\#($0),"# } ?? "{")
-    finishObject(with: record, at: offset, in: &buffer)
-  }
-
-  /// Writes the record's members and the closing brace.
-  static func finishObject(
-    with record: TopicRecord, at offset: Offset, asBase64: Bool = false, in buffer: inout ByteBuffer
-  ) {
-    buffer.writeString(#""offset":\#(offset),"timestamp":\#(record.timestamp.milliseconds)"#)
-    if let key = record.key { write(key, text: "key", base64: "key_base64", to: &buffer) }
-    for (number, header) in record.headers.enumerated() {
-      buffer.writeString(number == 0 ? #","headers":[{"name":"# : #",{"name":"#)
-      write(string: header.name, to: &buffer)
-      if let value = header.value { write(value, text: "value", base64: "value_base64", to: &buffer) }
-      buffer.writeString(number == record.headers.count - 1 ? "}]" : "}")
+  /// Writes the record's members and the closing brace. They are on one line, as an event needs it.
+  static func finishObject(with record: RecordView, asBase64: Bool = false, in buffer: inout ByteBuffer) {
+    buffer.write(#""offset":"#)
+    buffer.write(decimal: record.offset.rawValue)
+    buffer.write(#","timestamp":"#)
+    buffer.write(decimal: record.milliseconds)
+    if let key = record.key { write(key, text: #","key":"#, base64: #","key_base64":"#, to: &buffer) }
+    if record.headerCount > 0 {
+      buffer.write(#","headers":"#)
+      buffer.write(headersOf: record, .lineFeed) {
+        write($1, text: #","value":"#, base64: #","value_base64":"#, to: &$0)
+      }
     }
     switch record.value {
-    case nil: buffer.writeString(#","value":null"#)
+    case nil: buffer.write(#","value":null"#)
     case let value? where asBase64:
-      buffer.writeString(#","value_base64":"\#(Data(value.readableBytesView).base64EncodedString())""#)
+      buffer.write(#","value_base64":"#)
+      buffer.write(base64: value)
     case let value? where standsAsItIs(value):
-      buffer.writeString(#","value":"#)
-      // JSON has line breaks only as white space.
-      buffer.writeBytes(value.readableBytesView.lazy.map { $0 == 0x0A || $0 == 0x0D ? UInt8(ascii: " ") : $0 })
-    case let value?: write(value, text: "value_text", base64: "value_base64", to: &buffer)
+      buffer.write(#","value":"#)
+      buffer.write(onOneLine: value)
+    case let value?: write(value, text: #","value_text":"#, base64: #","value_base64":"#, to: &buffer)
     }
-    buffer.writeString("}")
+    buffer.write("}")
   }
 
   /// Not the value `null`, which would read as a record without one.
-  private static func standsAsItIs(_ value: ByteBuffer) -> Bool {
-    JSONReader.isValue(value) && value.readableBytesView.first { $0 > UInt8(ascii: " ") } != UInt8(ascii: "n")
+  private static func standsAsItIs(_ value: UnsafeRawBufferPointer) -> Bool {
+    JSONScanner.isValue(value) && value.first { $0 > UInt8(ascii: " ") } != UInt8(ascii: "n")
   }
 
   /// An answer that exceeds a small node's memory for clients could never be sent. The largest record has this size in base64.
   private static let maximumEscapedBytes = 16 << 20
 
   /// Whether escapes would make a text longer than that, and than its base64. JSON makes up to six bytes of one.
-  private static func growsTooLarge(_ text: ByteBuffer) -> Bool {
-    guard 6 * text.readableBytes > maximumEscapedBytes else { return false }
-    let escaped = text.readableBytesView.reduce(0) { length, byte in
+  private static func growsTooLarge(_ text: UnsafeRawBufferPointer) -> Bool {
+    guard 6 * text.count > maximumEscapedBytes else { return false }
+    let escaped = text.reduce(0) { length, byte in
       switch byte {
       case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "\n"): length + 2
       case ..<UInt8(ascii: " "): length + 6
       default: length + 1
       }
     }
-    return escaped > max(maximumEscapedBytes, text.readableBytes / 3 * 4)
+    return escaped > max(maximumEscapedBytes, text.count / 3 * 4)
   }
 
-  /// A further member, under one of two names.
-  private static func write(_ bytes: ByteBuffer, text: String, base64: String, to buffer: inout ByteBuffer) {
-    if String(validating: bytes.readableBytesView, as: UTF8.self) == nil || growsTooLarge(bytes) {
-      buffer.writeString(#","\#(base64)":"\#(Data(bytes.readableBytesView).base64EncodedString())""#)
+  /// A further member, under one of two names. They come with their punctuation.
+  private static func write(
+    _ bytes: UnsafeRawBufferPointer, text: StaticString, base64: StaticString, to buffer: inout ByteBuffer
+  ) {
+    if bytes.isUTF8, !growsTooLarge(bytes) {
+      buffer.write(text)
+      buffer.write(text: bytes, .lineFeed)
     } else {
-      buffer.writeString(#","\#(text)":"#)
-      write(string: bytes, to: &buffer)
+      buffer.write(base64)
+      buffer.write(base64: bytes)
     }
   }
+}
 
-  static func write(string: String, to buffer: inout ByteBuffer) {
-    write(string: ByteBuffer(string: string), to: &buffer)
-  }
-
-  /// The bytes between two escapes are copied at once.
-  private static func write(string: ByteBuffer, to buffer: inout ByteBuffer) {
-    let (quote, backslash, newline) = (UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "\n"))
-    buffer.writeInteger(quote)
-    string.withUnsafeReadableBytes { bytes in
-      var (start, index) = (0, 0)
-      while index < bytes.count {
-        let byte = bytes[index]
-        index += 1
-        guard byte < 0x20 || byte == quote || byte == backslash else { continue }
-        if start < index - 1 { buffer.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[start..<index - 1])) }
-        start = index
-        switch byte {
-        case quote, backslash: buffer.writeMultipleIntegers(backslash, byte)
-        case newline: buffer.writeString(#"\n"#)
-        default:
-          // Without a string, because a value of a megabyte may have nothing but such bytes.
-          let (zero, low) = (UInt8(ascii: "0"), byte & 0xF)
-          let last = low < 10 ? zero + low : UInt8(ascii: "a") + low - 10
-          buffer.writeMultipleIntegers(backslash, UInt8(ascii: "u"), zero, zero, zero + byte >> 4, last)
-        }
-      }
-      buffer.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[start...]))
+extension ByteBuffer {
+  /// Writes the list of headers of a record that has some.
+  ///
+  /// - Parameter writeValue: writes a further member, with its comma.
+  mutating func write(
+    headersOf record: RecordView, _ escapes: ShortEscapes,
+    _ writeValue: (inout ByteBuffer, UnsafeRawBufferPointer) -> Void
+  ) {
+    var isFirst = true
+    record.forEachHeader { name, value in
+      write(exchange(&isFirst, with: false) ? #"[{"name":"# : #"},{"name":"#)
+      write(repairing: name, escapes)
+      if let value { writeValue(&self, value) }
     }
-    buffer.writeInteger(quote)
+    write("}]")
   }
 }

@@ -15,7 +15,7 @@ enum QueueAnswers {
       // Receipts and the names of topics have no character that JSON escapes.
       buffer.writeString(#"{"receipt":"\#(item.receipt)","delivery_count":\#(item.deliveries),"#)
       buffer.writeString(#""topic":"\#(item.partition.topic)","partition":\#(item.partition.index),"#)
-      JSONRecords.finishObject(with: item.record, at: item.offset, asBase64: asBase64, in: &buffer)
+      item.record.withView(at: item.offset) { JSONRecords.finishObject(with: $0, asBase64: asBase64, in: &buffer) }
     }
     buffer.writeString("]}\n")
     return buffer

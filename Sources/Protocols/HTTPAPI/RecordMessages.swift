@@ -12,46 +12,6 @@ enum RecordMessages {
     var count: UInt32?
   }
 
-  /// One of the two values.
-  struct Record: Codable, Equatable {
-    var offset: UInt64
-    var value: String?
-    /// The value in base64, if values are written as text but this one is not text.
-    var base64: String?
-
-    private enum CodingKeys: String, CodingKey {
-      case offset
-      case value
-      case base64 = "value_base64"
-    }
-
-    init(_ record: TopicRecord, at offset: Offset, _ values: HTTPValues) {
-      self.offset = offset.rawValue
-      let bytes = (record.value ?? ByteBuffer()).readableBytesView
-      switch values {
-      case .base64: value = Data(bytes).base64EncodedString()
-      case .text:
-        value = String(validating: bytes, as: UTF8.self)
-        if value == nil { base64 = Data(bytes).base64EncodedString() }
-      }
-    }
-  }
-
-  /// Either of the two; neither when a wait ended with nothing to read.
-  struct ConsumeResponse: Codable, Equatable {
-    var record: Record?
-    var records: [Record]?
-    var nextOffset: UInt64?
-    var endOffset: UInt64?
-
-    private enum CodingKeys: String, CodingKey {
-      case record
-      case records
-      case nextOffset = "next_offset"
-      case endOffset = "end_offset"
-    }
-  }
-
   struct OffsetsResponse: Codable, Equatable {
     var offset: UInt64
     var startOffset: UInt64

@@ -65,25 +65,10 @@ package struct RecordsAPI {
     _ request: Request, _ context: APIRequestContext, _ caller: Caller
   ) async throws -> Response {
     let wanted = try await consumeRequest(request, context)
-    let limits =
-      switch wanted.shape {
-      case .record: ConsumeLimits(records: 1, bytes: 1)
-      case .records(let limits), .batches(let limits): limits
-      }
-    let isSingle = wanted.shape == .record
-    return try await broker.records(
-      of: partition, in: Self.topic, from: wanted.offset, limits, wait: wanted.wait, for: caller,
-      on: context.readerChannel()
-    ) { [answers, isPlain = wanted.isPlain] read in
-      let records = read.records.map { RecordMessages.Record($0.record, at: $0.offset, answers.values) }
-      var response = RecordMessages.ConsumeResponse()
-      if isSingle { response.record = records.first } else { response.records = records }
-      if !isPlain {
-        response.nextOffset = read.next.rawValue
-        response.endOffset = read.end.rawValue
-      }
-      return answers.response(.ok, response)
-    }
+    let page = try await broker.records(
+      of: partition, in: Self.topic, from: wanted.offset, wanted.shape.limits, wait: wanted.wait, for: caller,
+      on: context.readerChannel(), as: .log(values, isSingle: wanted.shape == .record, hasOffsets: !wanted.isPlain))
+    return answers.response(.ok, json: page)
   }
 
   /// The request comes in the query, or in the body as the sources' curl lines send it: browsers and proxies drop the bodies of GET.

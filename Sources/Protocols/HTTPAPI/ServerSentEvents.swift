@@ -14,30 +14,43 @@ struct ServerSentEvents {
   /// Written and not taken.
   private(set) var pending = ByteBuffer(string: opening)
 
+  /// The partition whose records are written, as its place in the position.
+  private var slot = 0
+  /// The text of an event before and after that partition's offset, up to the members of the record.
+  private var frame = (before: "", after: "")
+
   init(from position: StreamPosition) { self.position = position }
 
-  /// The offset of the next record that the client lacks.
-  func next(in slot: Int) -> Offset { position.partitions[slot].next }
+  /// The offset of the next record that the client lacks in the present partition.
+  var next: Offset { position.partitions[slot].next }
+
+  /// The next records are of this partition.
+  mutating func turn(to slot: Int) {
+    self.slot = slot
+    let id = position.text(around: slot)
+    frame = ("id: \(id.before)", "\(id.after)\ndata: {\"partition\":\(position.partitions[slot].index),")
+  }
+
+  mutating func reserve(bytes: Int) { pending.reserveCapacity(bytes) }
 
   mutating func take() -> ByteBuffer {
     defer { pending = ByteBuffer() }
     return pending
   }
 
-  /// - Parameter slot: of the partition, in the position.
-  /// - Returns: false for a record that the client has already: a batch may begin before the position.
-  mutating func record(_ record: TopicRecord, at offset: Offset, slot: Int) -> Bool {
-    guard offset >= position.partitions[slot].next else { return false }
-    position.partitions[slot].next = offset.advanced(by: 1)
+  mutating func write(_ record: RecordView) {
+    let next = record.offset.advanced(by: 1)
+    position.partitions[slot].next = next
     isTold = true
-    pending.writeString("id: \(position)\ndata: ")
-    JSONRecords.write(record, at: offset, in: position.partitions[slot].index, to: &pending)
-    pending.writeString("\n\n")
-    return true
+    pending.writeString(frame.before)
+    pending.write(decimal: next.rawValue)
+    pending.writeString(frame.after)
+    JSONRecords.finishObject(with: record, in: &pending)
+    pending.write("\n\n")
   }
 
   /// Passes offsets without a record for the client, such as those of an aborted transaction.
-  mutating func pass(to next: Offset, slot: Int) {
+  mutating func pass(to next: Offset) {
     guard next > position.partitions[slot].next else { return }
     position.partitions[slot].next = next
     isTold = false
@@ -75,7 +88,7 @@ struct ServerSentEvents {
     buffer.writeString("event: end\ndata: {\"status\":\(refusal?.status.code ?? 200)")
     if let refusal {
       buffer.writeString(#","error":"#)
-      JSONRecords.write(string: refusal.text, to: &buffer)
+      buffer.write(text: refusal.text, .lineFeed)
     }
     buffer.writeString("}\n\n")
   }

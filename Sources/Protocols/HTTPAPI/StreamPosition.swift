@@ -22,9 +22,19 @@ struct StreamPosition: Equatable, Sendable, CustomStringConvertible {
   static func tag(of topic: TopicID) -> UInt32 { UInt32(truncatingIfNeeded: topic.low) }
   static func tag(ofCluster id: String) -> UInt32 { CRC32.checksum(ByteBuffer(string: id)) }
 
-  var description: String {
-    let tags = String(topic, radix: 16) + (cluster.map { "-" + String($0, radix: 16) } ?? "")
-    return "\(tags)/" + partitions.map { "\($0.index):\($0.next)" }.joined(separator: ",")
+  var description: String { tags + partitions.map(Self.text).joined(separator: ",") }
+
+  /// The description without the offset of one partition.
+  func text(around slot: Int) -> (before: String, after: String) {
+    let before = partitions[..<slot].map { Self.text(of: $0) + "," }.joined()
+    let after = partitions[(slot + 1)...].map { "," + Self.text(of: $0) }.joined()
+    return ("\(tags)\(before)\(partitions[slot].index):", after)
+  }
+
+  private var tags: String { String(topic, radix: 16) + (cluster.map { "-" + String($0, radix: 16) } ?? "") + "/" }
+
+  private static func text(of partition: (index: Int, next: Offset)) -> String {
+    "\(partition.index):\(partition.next)"
   }
 
   static func == (one: Self, other: Self) -> Bool {

@@ -139,20 +139,12 @@ package struct TopicsAPI: Sendable {
   // MARK: Reading
 
   private func consumeBytes(_ call: Call) async throws -> Response {
-    try await consume(call) { read in
-      let page = TopicJSON.ConsumeResponse(
-        records: read.records.map { TopicJSON.Record($0.record, at: $0.offset, answers.values) },
-        nextOffset: read.next.rawValue, endOffset: read.end.rawValue)
-      return answers.response(.ok, page)
-    }
+    try await consume(call, as: .encoded(answers.values))
   }
 
-  private func consumeJSON(_ call: Call) async throws -> Response {
-    try await consume(call) { answers.response(.ok, json: JSONRecords.page($0)) }
-  }
+  private func consumeJSON(_ call: Call) async throws -> Response { try await consume(call, as: .json) }
 
-  private func consume(_ call: Call, encode: @escaping @Sendable (ConsumedRecords) -> Response) async throws -> Response
-  {
+  private func consume(_ call: Call, as form: RecordPage.Form) async throws -> Response {
     let (request, topic, caller) = (call.request, call.topic, call.caller)
     let fields = request.uri.queryParameters.filter { $0.key != "partition" }.map { ($0.key, $0.value) }
     let wanted = try ConsumeFields(query: fields).request()
@@ -160,10 +152,11 @@ package struct TopicsAPI: Sendable {
     let found = try await broker.perform {
       broker.catalog.findPartition(Int(index), of: topic, for: caller, isAdmitted: true, $0)
     }
-    return try await broker.records(
+    let page = try await broker.records(
       of: found, in: topic, from: wanted.offset,
       ConsumeLimits(records: wanted.maximumRecords, bytes: wanted.maximumBytes), wait: wanted.wait, for: caller,
-      on: call.context.readerChannel(), encode: encode)
+      on: call.context.readerChannel(), as: form)
+    return answers.response(.ok, json: page)
   }
 
   private func stream(_ call: Call) async throws -> Response {

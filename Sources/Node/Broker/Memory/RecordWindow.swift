@@ -29,6 +29,29 @@ package struct RecordWindow: Sendable {
     guard let found = records.next() else { return nil }
     return (offsets?.popFirst() ?? found.offset, found.record)
   }
+
+  /// Takes records, and shows those from `start` on to `body` in place, until that returns false.
+  ///
+  /// - Returns: false if `body` has.
+  package mutating func visit(from start: Offset, _ body: (RecordView) -> Bool) -> Bool {
+    switch records {
+    case .topic(var rest):
+      defer { records = .topic(rest) }
+      var own = offsets.take()
+      defer { offsets = own }
+      return rest.visit { record in
+        var record = record
+        if let offset = own?.popFirst() { record.offset = offset }
+        return record.offset < start || body(record)
+      }
+    case .log(var rest, let time):
+      defer { records = .log(rest, time) }
+      while let record = rest.next() {
+        guard record.offset < start || record.withView(appendedAt: time, body) else { return false }
+      }
+      return true
+    }
+  }
 }
 
 /// All records of a compressed batch.

@@ -42,10 +42,17 @@ package enum ConsumeShape: Equatable {
   case records(ConsumeLimits)
   /// Batches as they are stored.
   case batches(ConsumeLimits)
+
+  package var limits: ConsumeLimits {
+    switch self {
+    case .record: ConsumeLimits(records: 1, bytes: 1)
+    case .records(let limits), .batches(let limits): limits
+    }
+  }
 }
 
 /// How much there may be in one answer.
-package struct ConsumeLimits: Equatable {
+package struct ConsumeLimits: Equatable, Sendable {
   /// 1 MiB: a quarter of the largest message that gRPC's clients take unless told otherwise, so that an answer with one
   /// more batch of the default size in it still arrives. Larger answers are not faster.
   static let maximumBytes = 1 << 20

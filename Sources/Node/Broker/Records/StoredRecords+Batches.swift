@@ -30,6 +30,17 @@ extension StoredRecords {
     }
   }
 
+  /// The number of records for consumers from `offset` on. Holes that compaction has left can make it too high.
+  package func recordCount(from offset: Offset = Offset(0)) -> Int {
+    guard !isHidden, offset < nextOffset else { return 0 }
+    let count =
+      switch self {
+      case .topic(let batch), .aborted(let batch): batch.count
+      case .log(let batch): batch.count
+      }
+    return Int(min(UInt64(count), nextOffset.rawValue - offset.rawValue))
+  }
+
   /// The epoch with which Fetch sends the batch.
   package var leaderEpoch: Int32 {
     switch self {
