@@ -10,6 +10,9 @@ import Testing
     case holds(Int, String, Int)
     case progresses(Int, String, Int)
     case reserves(Int, String, Int, Bool)
+    case grows(Int, String, Int, Bool)
+    /// The first holder is left with so many MiB, and the second one has so many.
+    case passes(Int, left: Int, to: Int, String, Int)
     case waits(Int, String, Int)
     case leaves(Int)
     /// The clock goes to this second, and the budget ticks.
@@ -48,6 +51,21 @@ import Testing
       .holds(1, "a", 23), .holds(2, "b", 23), .holds(3, "c", 23), .holds(4, "d", 23), .reserves(5, "a", 1, false),
       .waits(5, "a", 1), .at(3), .expect(ended: [1], granted: [5]),
     ],
+    "a read that turns out larger may exceed the share, up to the last quarter": [
+      .reserves(1, "a", 30, true), .reserves(2, "a", 30, true), .grows(1, "a", 60, true), .grows(2, "a", 31, false),
+      .grows(2, "a", 20, true),
+    ],
+    "the only read of a user may always grow": [
+      .holds(1, "a", 80), .reserves(2, "b", 1, true), .grows(2, "b", 30, true),
+    ],
+    "a read waits rather than end the answers of its own user": [
+      .holds(1, "a", 59), .reserves(2, "a", 62, false), .waits(2, "a", 62), .expect(), .progresses(1, "a", 58),
+      .expect(granted: [2]),
+    ],
+    "memory that changes hands is neither counted twice nor granted meanwhile": [
+      .holds(1, "a", 110), .waits(2, "a", 1), .passes(1, left: 10, to: 3, "a", 100), .expect(), .leaves(3),
+      .expect(granted: [2]),
+    ],
   ]
 
   @Test(arguments: cases.keys.sorted())
@@ -65,6 +83,11 @@ import Testing
       case .reserves(let holder, let user, let size, let hasMemory):
         effects = budget.reserve(holder, of: user, bytes: size << 20, now: now)
         #expect((effects != nil) == hasMemory, "\(step)")
+      case .grows(let holder, let user, let size, let hasMemory):
+        effects = budget.grow(holder, of: user, to: size << 20, now: now)
+        #expect((effects != nil) == hasMemory, "\(step)")
+      case .passes(let giver, let rest, let holder, let user, let size):
+        effects = budget.pass(from: giver, leaving: rest << 20, to: holder, of: user, holds: size << 20, now: now)
       case .waits(let holder, let user, let size): effects = budget.wait(holder, of: user, for: size << 20, now: now)
       case .leaves(let holder): effects = budget.remove(holder, now: now)
       case .at(let second):

@@ -11,7 +11,7 @@ import Transport
 package struct APIRequestContext: RequestContext {
   enum Origin {
     case client(any Channel)
-    /// Another member has forwarded it. `departure` succeeds if the caller leaves.
+    /// Another member has forwarded it. `departure` succeeds if the caller leaves, and fails once it is answered.
     case member(Caller, departure: EventLoopFuture<Void>)
   }
 
@@ -51,6 +51,14 @@ package struct APIRequestContext: RequestContext {
     switch origin {
     case .client(let channel): channel.whenClientLeaves(action)
     case .member(_, let departure): departure.whenSuccess(action)
+    }
+  }
+
+  /// Keeps the answer that the handler is about to return counted until its connection has it.
+  func expectAnswer(bytes: Int, countedBy hold: MemoryHold?) {
+    switch origin {
+    case .client(let channel): channel.expectAnswer(bytes: bytes, countedBy: hold)
+    case .member(_, let departure): departure.whenFailure { _ in hold?.release() }
     }
   }
 

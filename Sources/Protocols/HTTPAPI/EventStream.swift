@@ -20,6 +20,7 @@ struct EventStream: Sendable {
 
   private let tail: NIOLoopBound<TopicTail>
   private let start: StreamPosition
+  private let channel: any Channel
 
   /// Finds where the stream begins.
   ///
@@ -50,6 +51,7 @@ struct EventStream: Sendable {
       }
     }
     start = position
+    self.channel = channel
     tail = try await loop.submit { [position] in
       NIOLoopBound(try TopicTail(topic, from: position, request, for: caller, on: channel, broker), eventLoop: loop)
     }.get()
@@ -59,6 +61,9 @@ struct EventStream: Sendable {
   func response(refusal: @escaping @Sendable (any Error) -> Refusal) -> Response {
     let body = ResponseBody { writer in
       defer { stop() }
+      let watch = HeldBytesHandler.Event.watchProgress { [tail] in tail.eventLoop.execute { tail.value.noteProgress() }
+      }
+      channel.triggerUserOutboundEvent(watch, promise: nil)
       var events = ServerSentEvents(from: start)
       var ending: Refusal?
       // If it is the connection that has failed, the next write throws too.
@@ -90,36 +95,73 @@ struct EventStream: Sendable {
       case .idle: events.keepAlive()
       case .added(let partitions): events.add(partitions)
       case .batches(let batches, let slot, let meter):
-        for batch in batches { wait = max(wait, try await send(batch, slot: slot, meter, &events, to: &writer)) }
-      }
-    }
-  }
-
-  /// - Returns: how long the caller's limits hold the next read back.
-  @concurrent private func send(
-    _ batch: StoredRecords, slot: Int, _ meter: ReadMeter, _ events: inout ServerSentEvents,
-    to writer: inout any ResponseBodyWriter
-  ) async throws -> TimeAmount {
-    var (records, bytes, wait) = (0, 0, TimeAmount.zero)
-    do {
-      // Also when the client leaves in the middle, or it could read without limit by reconnecting.
-      defer { wait = meter.charge(records: records, bytes: bytes) }
-      while !batch.isHidden, events.next(in: slot) < batch.nextOffset {
-        var window = try await window(of: batch, from: events.next(in: slot), slot: slot)
-        let before = records
-        while let (offset, record) = window.next() {
-          guard events.record(record, at: offset, slot: slot) else { continue }
-          (records, bytes) = (records + 1, bytes + record.byteCount)
-          if events.pending.readableBytes >= Self.writeBytes { try await writer.write(events.take()) }
+        var sent = Tally()
+        // Also when the client leaves in the middle, or it could read without limit by reconnecting.
+        defer { wait = meter.charge(records: sent.records, bytes: sent.bytes) }
+        if try await !send(batches, slot: slot, &events, &sent, to: &writer) {
+          tail.eventLoop.execute { [next = events.next] in tail.value.rewind(slot, to: next) }
         }
-        if records == before { break }
       }
     }
-    events.pass(to: batch.nextOffset, slot: slot)
-    return wait
   }
 
-  private func window(of batch: StoredRecords, from offset: Offset, slot: Int) async throws -> RecordWindow {
+  private struct Tally {
+    var records = 0
+    var bytes = 0
+  }
+
+  /// - Returns: false if the user has no memory for the rest, which has to be read again.
+  @concurrent private func send(
+    _ batches: [StoredRecords], slot: Int, _ events: inout ServerSentEvents, _ sent: inout Tally,
+    to writer: inout any ResponseBodyWriter
+  ) async throws -> Bool {
+    events.turn(to: slot)
+    // The state as of the last write.
+    var saved = (events: events, sent: sent)
+    // Events are about twice as large as their batch, and the last one goes beyond the size of a write.
+    let capacity = 2 * min(batches.reduce(0) { $0 + $1.byteCount }, Self.writeBytes)
+    for batch in batches {
+      while !batch.isHidden, events.next < batch.nextOffset {
+        let start = events.next
+        guard var window = try await window(of: batch, from: start, slot: slot) else { return false }
+        while fill(&events, from: &window, capacity: capacity, &sent) {
+          guard try await admit(bytes: events.pending.readableBytes, slot: slot) else {
+            (events, sent) = saved
+            return false
+          }
+          try await writer.write(events.take())
+          saved = (events, sent)
+        }
+        if events.next == start { break }
+      }
+      events.pass(to: batch.nextOffset)
+    }
+    return true
+  }
+
+  /// - Returns: true if there are enough events for a write, and false at the end of the window.
+  private func fill(
+    _ events: inout ServerSentEvents, from window: inout RecordWindow, capacity: Int, _ sent: inout Tally
+  ) -> Bool {
+    events.reserve(bytes: capacity)
+    return !window.visit(from: events.next) { record in
+      events.write(record)
+      sent.records += 1
+      sent.bytes += record.byteCount
+      return events.pending.readableBytes < Self.writeBytes
+    }
+  }
+
+  /// Whether the user has memory for the next write.
+  private func admit(bytes: Int, slot: Int) async throws -> Bool {
+    guard bytes > HeldBytesHandler.smallAnswerBytes else { return true }
+    let admitted = tail.eventLoop.submit { tail.value.admitEvents(bytes: bytes, slot: slot) }
+    guard let hold = try await admitted.get() else { return false }
+    channel.expectAnswer(bytes: bytes, countedBy: hold)
+    return true
+  }
+
+  private func window(of batch: StoredRecords, from offset: Offset, slot: Int) async throws -> RecordWindow? {
     guard batch.isCompressed else { return RecordWindow(try batch.open()) }
     return try await tail.eventLoop.flatSubmit { tail.value.window(of: batch, from: offset, slot: slot) }.get()
   }

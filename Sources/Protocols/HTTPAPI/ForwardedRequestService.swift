@@ -63,7 +63,10 @@ package struct ForwardedRequestService: Sendable {
 private final class BodyCollector: ResponseBodyWriter, Sendable {
   let bytes = Mutex(ByteBuffer())
 
-  func write(_ buffer: ByteBuffer) { bytes.withLock { _ = $0.writeImmutableBuffer(buffer) } }
+  func write(_ buffer: ByteBuffer) {
+    // Most bodies have one part, which need not be copied.
+    bytes.withLock { if $0.readableBytes == 0 { $0 = buffer } else { $0.writeImmutableBuffer(buffer) } }
+  }
 
   func finish(_ trailingHeaders: HTTPFields?) {}
 }

@@ -156,7 +156,9 @@ package struct QueuesAPI: Sendable {
     } onCancelOrGracefulShutdown: {
       loop.execute { poll.value.stopWaiting() }
     }
-    return answers.response(.ok, json: QueueAnswers.records(received, asBase64: asBase64))
+    let json = QueueAnswers.records(received, asBase64: asBase64)
+    call.context.expectAnswer(bytes: json.readableBytes, countedBy: received.memory)
+    return answers.response(.ok, json: json)
   }
 
   private func acknowledge(_ call: Call) async throws -> Response {

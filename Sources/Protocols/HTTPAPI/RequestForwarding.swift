@@ -34,7 +34,9 @@ package struct RequestForwarding: RouterMiddleware {
       if let refusal = context.lease?.activate(user: caller.user) { throw refusal }
       let body = try await answers.rawBody(request, context, maximumBytes: answers.maximumBodyBytes(.text, of: request))
       switch try await forward(request, body, to: .http, for: caller, context) {
-      case .answered(let answer, let leader): return Response(answer, from: leader)
+      case .answered(let answer, let leader):
+        context.expectAnswer(bytes: answer.body.readableBytes, countedBy: nil)
+        return Response(answer, from: leader)
       case .unknown: return answers.failure(.serviceUnavailable, OutgoingCall.unknownOutcomeText)
       case .notForwarded: request.body = RequestBody(buffer: body)
       }

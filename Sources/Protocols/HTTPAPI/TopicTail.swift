@@ -1,4 +1,5 @@
 import Authorization
+import Basics
 import Broker
 import LogFormat
 import NIOCore
@@ -47,9 +48,9 @@ final class TopicTail {
   /// The reader whose batches the stream was given last.
   private var served: Int?
   private var promise: EventLoopPromise<Step>?
-  private var idleTimer: Scheduled<Void>?
+  private var idleTimer: LoopTimer?
   /// While the caller's limits hold the stream back.
-  private var pause: Scheduled<Void>?
+  private var pause: LoopTimer?
   private var isStopped = false
 
   private var loop: any EventLoop { broker.environment.eventLoop }
@@ -80,21 +81,32 @@ final class TopicTail {
     let promise = loop.makePromise(of: Step.self)
     self.promise = promise
     if wait > .zero {
-      pause = loop.assumeIsolated().scheduleTask(in: wait) {
+      pause = loop.startTimer(in: wait) {
         self.pause = nil
         self.advance()
       }
     }
     advance()
     if self.promise != nil {
-      idleTimer = loop.assumeIsolated().scheduleTask(in: Self.idleInterval) { self.complete(.success(.idle)) }
+      idleTimer = loop.startTimer(in: Self.idleInterval) { self.complete(.success(.idle)) }
     }
     return promise.futureResult
   }
 
-  /// Decompresses one of the batches of the last step.
-  func window(of batch: StoredRecords, from offset: Offset, slot: Int) -> EventLoopFuture<RecordWindow> {
+  /// Decompresses one of the batches of the last step. nil: there is no memory for that; see ``ReadSession``.
+  func window(of batch: StoredRecords, from offset: Offset, slot: Int) -> EventLoopFuture<RecordWindow?> {
     readers[slot].session.window(of: batch, from: offset)
+  }
+
+  /// Counts events that were made of the batches of the last step. nil: there is no memory for them.
+  func admitEvents(bytes: Int, slot: Int) -> MemoryHold? { readers[slot].session.admitAnswer(bytes: bytes) }
+
+  /// The stream has dropped the records of the last step from that offset on, so they are read again.
+  func rewind(_ slot: Int, to offset: Offset) { readers[slot].next = offset }
+
+  /// The client is taking the events that the last step waits behind.
+  func noteProgress() {
+    if let served { readers[served].session.noteProgress() }
   }
 
   /// Ends all waits. The step that is asked for, now or later, says that the node shuts down.

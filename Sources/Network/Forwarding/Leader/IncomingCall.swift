@@ -24,7 +24,9 @@ package final class IncomingCall {
     self.link = link
   }
 
-  package func send(_ message: ByteBuffer) { link?.connection.send(.message(id, message)) }
+  package func send(_ message: ByteBuffer) {
+    link?.send(.message(id, message), bytes: message.readableBytes, for: request.caller)
+  }
 
   /// Lets a stream send as many bytes as its handler has taken, with ``ForwardedCall/messageOverheadBytes`` for each message.
   package func credit(_ bytes: Int) {
@@ -35,7 +37,7 @@ package final class IncomingCall {
 
   package func answer(_ answer: ForwardedAnswer) {
     onEvent = nil
-    link.take()?.finish(id, answer)
+    link.take()?.finish(id, answer, for: request.caller)
   }
 
   func receive(_ message: ByteBuffer) throws(ForwardingViolation) {

@@ -26,6 +26,8 @@ final class FrameHandler: ChannelDuplexHandler, RemovableChannelHandler {
   var readsOnlyWhileWritable = false
   private var context: ChannelHandlerContext?
   private var output = ByteBuffer()
+  /// They run when `output` has left.
+  private var whenWritten: [() -> Void] = []
   private var holdsRead = false
 
   init(addedTo channel: any Channel) throws {
@@ -35,8 +37,10 @@ final class FrameHandler: ChannelDuplexHandler, RemovableChannelHandler {
     if !PlantedNodeFault.silentConnectionKept.isPlanted { channel.closeWhenSilent(.forwarding) }
   }
 
-  func send(_ frame: ForwardingFrame) {
-    guard let context else { return }
+  /// - Parameter onWritten: runs once the socket has taken the frame, or has closed.
+  func send(_ frame: ForwardingFrame, onWritten: (() -> Void)? = nil) {
+    guard let context else { return onWritten?() ?? () }
+    if let onWritten { whenWritten.append(onWritten) }
     if output.readableBytes == 0 { context.eventLoop.assumeIsolated().execute { self.writeOutput() } }
     frame.write(to: &output, now: context.eventLoop.now)
     if output.readableBytes >= Self.promptWriteBytes { writeOutput() }
@@ -44,7 +48,12 @@ final class FrameHandler: ChannelDuplexHandler, RemovableChannelHandler {
 
   private func writeOutput() {
     guard output.readableBytes > 0 else { return }
-    context?.writeAndFlush(wrapOutboundOut(exchange(&output, with: ByteBuffer())), promise: nil)
+    let bytes = exchange(&output, with: ByteBuffer())
+    let actions = exchange(&whenWritten, with: [])
+    let written = actions.isEmpty ? nil : channel.eventLoop.makePromise(of: Void.self)
+    written?.futureResult.assumeIsolated().whenComplete { _ in for action in actions { action() } }
+    guard let context else { return written?.fail(ChannelError.ioOnClosedChannel) ?? () }
+    context.writeAndFlush(wrapOutboundOut(bytes), promise: written)
   }
 
   func close(_ error: (any Error)? = nil) {

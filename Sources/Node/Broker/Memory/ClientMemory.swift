@@ -89,19 +89,17 @@ package final class ClientMemory: Sendable {
     }
   }
 
-  fileprivate func note(_ hold: MemoryHold, _ bytes: Int, for user: String?, madeProgress: Bool) {
-    let number = hold.register()
-    change { state, now in
-      state.parties[number] = Party(user: user, end: hold.onEnd)
-      return state.budget.note(number, of: user, holds: bytes, madeProgress: madeProgress, now: now)
-    }
-  }
-
-  fileprivate func reserve(_ hold: MemoryHold, _ bytes: Int, for user: String?) -> Bool {
+  /// Changes what is counted for a hold.
+  ///
+  /// - Parameter body: gets the hold's number. If it gives nil, the result is false.
+  @discardableResult
+  fileprivate func count(
+    _ hold: MemoryHold, for user: String?, _ body: (inout MemoryBudget, Int, NIODeadline) -> MemoryBudget.Effects?
+  ) -> Bool {
     let number = hold.register()
     return change { state, now in
       state.parties[number] = Party(user: user, end: hold.onEnd)
-      return state.budget.reserve(number, of: user, bytes: bytes, now: now)
+      return body(&state.budget, number, now)
     }
   }
 
@@ -181,6 +179,9 @@ package final class ClientMemory: Sendable {
 ///
 /// One thread at a time may use it. A hold that stays small never takes the budget's lock.
 package final class MemoryHold: Sendable {
+  /// Up to so many bytes are not counted.
+  package static let freeBytes = MemoryBudget.freeBytes
+
   private let memory: ClientMemory
   fileprivate let onEnd: @Sendable () -> Void
   /// 0 while the budget does not know the hold.
@@ -201,14 +202,29 @@ package final class MemoryHold: Sendable {
   /// Counts memory that is in use already, in place of what was counted. Holders may be ended for it, this one too.
   package func note(_ bytes: Int, for user: @autoclosure () -> String?, madeProgress: Bool) {
     guard bytes > MemoryBudget.freeBytes else { return release() }
-    memory.note(self, bytes, for: user(), madeProgress: madeProgress)
+    let user = user()
+    memory.count(self, for: user) { $0.note($1, of: user, holds: bytes, madeProgress: madeProgress, now: $2) }
+  }
+
+  /// The same for memory that `giver` has counted until now. That is left with `rest`, and no other thread may use it meanwhile.
+  package func note(_ bytes: Int, for user: String?, from giver: MemoryHold, leaving rest: Int = 0) {
+    let other = giver.number.load(ordering: .relaxed)
+    memory.count(self, for: user) { $0.pass(from: other, leaving: rest, to: $1, of: user, holds: bytes, now: $2) }
   }
 
   /// Counts memory before it is taken, in place of what was counted. false: the user has no memory left.
   package func reserve(_ bytes: Int, for user: String?) -> Bool {
-    guard bytes <= MemoryBudget.freeBytes else { return memory.reserve(self, bytes, for: user) }
+    guard bytes <= MemoryBudget.freeBytes else {
+      return memory.count(self, for: user) { $0.reserve($1, of: user, bytes: bytes, now: $2) }
+    }
     release()
     return true
+  }
+
+  /// The same for a read that was admitted, and now knows its size. false: it has to drop what it has, and wait for that much.
+  func grow(to bytes: Int, for user: String?) -> Bool {
+    guard bytes > MemoryBudget.freeBytes else { return reserve(bytes, for: user) }
+    return memory.count(self, for: user) { $0.grow($1, of: user, to: bytes, now: $2) }
   }
 
   /// Reserves the bytes when they fit. Call it on `loop`, and nothing but ``release()`` until `wake` has run.

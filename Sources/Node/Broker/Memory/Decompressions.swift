@@ -15,6 +15,8 @@ package final class Decompressions: Sendable {
   private static let keepTime = TimeAmount.seconds(5)
   /// This holds what ordinary producers compress into one batch.
   private static let leastKeptBytes = 16 << 20
+  /// A job with a larger result keeps its turn until the event loop is free to count it, so that such results do not pile up.
+  private static let ordinaryResultBytes = 2 * RecordWindow.maximumBytes
 
   private struct Job {
     let hold: MemoryHold
@@ -66,21 +68,37 @@ package final class Decompressions: Sendable {
   package func runOpeningWindows<Value: Sendable>(
     for user: String?, holding bytes: Int, _ work: @escaping @Sendable () throws -> Value
   ) -> EventLoopFuture<Value> {
-    if takeFreeTurn(for: user) { return compute(for: user, work) }
+    runOpeningWindows(for: user, holding: bytes, as: nil, resultBytes: { _ in 0 }, work)
+  }
+
+  /// - Parameters:
+  ///   - ticket: lets the caller withdraw the job. It may use one ticket for its jobs one after the other.
+  ///   - resultBytes: the memory of a result, which the caller counts on the event loop.
+  func runOpeningWindows<Value: Sendable>(
+    for user: String?, holding bytes: Int, as ticket: Int?, resultBytes: @escaping @Sendable (Value) -> Int,
+    _ work: @escaping @Sendable () throws -> Value
+  ) -> EventLoopFuture<Value> {
+    if takeFreeTurn(for: user) { return compute(for: user, resultBytes, work) }
     let promise = environment.eventLoop.makePromise(of: Value.self)
-    awaitTurn(for: user, holding: bytes) { hasTurn in
-      if hasTurn { self.compute(for: user, work).cascade(to: promise) } else { promise.fail(MemoryShortage()) }
+    awaitTurn(for: user, holding: bytes, as: ticket) { hasTurn in
+      guard hasTurn else { return promise.fail(MemoryShortage()) }
+      self.compute(for: user, resultBytes, work).cascade(to: promise)
     }
     return promise.futureResult
   }
 
   private func compute<Value: Sendable>(
-    for user: String?, _ work: @escaping @Sendable () throws -> Value
+    for user: String?, _ resultBytes: @escaping @Sendable (Value) -> Int, _ work: @escaping @Sendable () throws -> Value
   ) -> EventLoopFuture<Value> {
-    // The next job starts from the worker's thread, and does not wait for the event loop.
-    let done = environment.runComputing {
-      defer { self.endTurn(of: user) }
-      return Result { try work() }
+    let done = environment.runComputing { () -> Result<Value, any Error> in
+      let result = Result { try work() }
+      if case .success(let value) = result, resultBytes(value) > Self.ordinaryResultBytes {
+        self.environment.eventLoop.execute { self.endTurn(of: user) }
+      } else {
+        // The next job starts from the worker's thread, and does not wait for the event loop.
+        self.endTurn(of: user)
+      }
+      return result
     }
     // A pool that has shut down runs nothing.
     done.whenFailure { _ in self.environment.eventLoop.execute { self.endTurn(of: user) } }
@@ -92,16 +110,25 @@ package final class Decompressions: Sendable {
   /// After true, call ``endTurn(of:)`` once.
   func takeFreeTurn(for user: String?) -> Bool { state.withLock { $0.takeFreeTurn(for: user) } }
 
-  /// - Parameter start: runs once, on any thread. After true, call ``endTurn(of:)`` once.
-  func awaitTurn(for user: String?, holding bytes: Int, _ start: @escaping @Sendable (_ hasTurn: Bool) -> Void) {
-    let number = state.withLock { state in
+  func makeTicket() -> Int {
+    state.withLock { state in
       state.lastNumber += 1
       return state.lastNumber
     }
+  }
+
+  /// Denies a job its turn, if it still waits for one.
+  func withdraw(_ ticket: Int) {
     // Not at once: the one that ends the job may be in the middle of the same connection's work.
-    let hold = memory.makeHold {
-      self.environment.eventLoop.execute { self.state.withLock { $0.jobs.removeValue(forKey: number) }?.start(false) }
-    }
+    environment.eventLoop.execute { self.state.withLock { $0.jobs.removeValue(forKey: ticket) }?.start(false) }
+  }
+
+  /// - Parameter start: runs once, on any thread. After true, call ``endTurn(of:)`` once.
+  func awaitTurn(
+    for user: String?, holding bytes: Int, as ticket: Int? = nil, _ start: @escaping @Sendable (_ hasTurn: Bool) -> Void
+  ) {
+    let number = ticket ?? makeTicket()
+    let hold = memory.makeHold { self.withdraw(number) }
     let isQueued = state.withLock { state in
       guard !state.takeFreeTurn(for: user) else { return false }
       state.jobs[number] = Job(hold: hold, start: start)

@@ -49,10 +49,18 @@ struct MemoryBudget {
   func share(of user: User) -> Int { capacity / (used.count + (used[user] == nil ? 2 : 1)) }
 
   /// With very many users the free part is small, so reads also wait for the last quarter, unless somebody is over its share.
-  private func hasMemory(for user: User) -> Bool {
+  ///
+  /// - Parameter own: what is counted now in place of `wanted`.
+  private func hasMemory(for user: User, wanting wanted: Int, inPlaceOf own: Int = 0) -> Bool {
     let share = share(of: user)
-    return bytes(of: user) < share && (bytes < capacity - capacity / 4 || used.values.contains { $0 > share })
+    let held = bytes(of: user)
+    // In a small budget, one large read would otherwise end the answer that its user is still taking.
+    guard held == own || held - own + wanted <= capacity else { return false }
+    return held < share && (bytes < usualBytes || used.values.contains { $0 > share })
   }
+
+  /// All but the last quarter.
+  private var usualBytes: Int { capacity - capacity / 4 }
 
   /// Counts what a holder has now, in place of what it had.
   mutating func note(_ holder: Int, of user: User, holds held: Int, madeProgress: Bool, now: NIODeadline) -> Effects {
@@ -62,7 +70,27 @@ struct MemoryBudget {
 
   /// As ``note(_:of:holds:madeProgress:now:)``, for memory that is not taken yet. nil: it does not fit, and nothing has changed.
   mutating func reserve(_ holder: Int, of user: User, bytes wanted: Int, now: NIODeadline) -> Effects? {
-    hasMemory(for: user) ? note(holder, of: user, holds: wanted, madeProgress: true, now: now) : nil
+    guard hasMemory(for: user, wanting: wanted, inPlaceOf: holders[holder]?.bytes ?? 0) else { return nil }
+    return note(holder, of: user, holds: wanted, madeProgress: true, now: now)
+  }
+
+  /// As ``reserve(_:of:bytes:now:)``, for a read that was admitted and has turned out larger. A refusal wastes its work, so
+  /// it may go beyond the share while the node has space.
+  mutating func grow(_ holder: Int, of user: User, to wanted: Int, now: NIODeadline) -> Effects? {
+    let own = holders[holder]?.bytes ?? 0
+    guard wanted <= own || bytes - own + wanted <= usualBytes || bytes(of: user) == own else {
+      return reserve(holder, of: user, bytes: wanted, now: now)
+    }
+    return note(holder, of: user, holds: wanted, madeProgress: true, now: now)
+  }
+
+  /// As ``note(_:of:holds:madeProgress:now:)``, for memory that was counted for `giver`, which is left with `rest`. In two
+  /// steps, it would either be counted twice or be granted to a read that waits.
+  mutating func pass(
+    from giver: Int, leaving rest: Int, to holder: Int, of user: User, holds held: Int, now: NIODeadline
+  ) -> Effects {
+    if let owner = holders[giver] { count(giver, of: owner.user, rest, madeProgress: true, now: now) }
+    return note(holder, of: user, holds: held, madeProgress: true, now: now)
   }
 
   /// The holder will be granted the bytes or refused, unless it is removed before.
@@ -96,6 +124,8 @@ struct MemoryBudget {
         if waits.removeValue(forKey: first) != nil { effects.refused.append(first) }
       }
     }
+    // A smaller read may have waited behind one that was refused.
+    settle(&effects, now: now)
     return effects
   }
 
@@ -111,12 +141,16 @@ struct MemoryBudget {
         uncount(victim)
         effects.ended.append(victim)
       }
-      guard let index = queue.users.firstIndex(where: hasMemory) else { return }
+      guard let index = queue.users.firstIndex(where: hasMemoryForFirstWait) else { return }
       let user = queue.users[index]
       guard let holder = queue.removeFirst(of: user), let wait = waits.removeValue(forKey: holder) else { continue }
       count(holder, of: user, wait.bytes, madeProgress: true, now: now)
       effects.granted.append(holder)
     }
+  }
+
+  private func hasMemoryForFirstWait(of user: User) -> Bool {
+    hasMemory(for: user, wanting: queue.first(of: user).flatMap { waits[$0]?.bytes } ?? 0)
   }
 
   /// Holders far below the user's average are spared: idle consumers make no progress either, and ending them would free little.

@@ -18,6 +18,8 @@ package struct ReceivedRecords: Sendable {
 
   package var items: [Item]
   package var lockDuration: TimeAmount
+  /// It counts the records against their worker's share until the connection does.
+  package var memory: MemoryHold?
 }
 
 package struct ReceiptVerdict: Hashable, Sendable {

@@ -1,3 +1,4 @@
+import Basics
 import GroupProtocols
 import LogFormat
 package import NIOCore
@@ -14,14 +15,16 @@ package final class QueuePoll {
   private let queues: Queues
   private let name: String
   private let maximumRecords: Int
-  private let deadline: NIODeadline
+  private var deadline: NIODeadline
   private let caller: Caller
   /// nil once the request is answered.
   private var completion: Completion?
   private var lockDuration = TimeAmount.zero
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
   private var hold: MemoryHold?
   private var receive: QueueReceive?
+  /// The size of the records that the worker had no memory for.
+  private var missingBytes: Int?
 
   /// - Parameter completion: runs once, perhaps within ``start()``.
   package init(
@@ -38,13 +41,14 @@ package final class QueuePoll {
   package func start() {
     open { [self] queue throws(BrokerError) in
       let debt = try queue.admitWorker()
-      guard debt > .zero else { return try awaitMemory(queue) }
-      timer = loop.assumeIsolated().scheduleTask(in: debt) { [self] in open(awaitMemory) }
+      guard debt > .zero else { return try lockRecords(queue) }
+      timer = loop.startTimer(in: debt) { [self] in open(lockRecords) }
     }
   }
 
   /// Answers with the records that it has, because the server shuts down.
   package func stopWaiting() {
+    deadline = queues.log.environment.now
     if let receive { receive.stopWaiting() } else { cancel() }
   }
 
@@ -63,22 +67,22 @@ package final class QueuePoll {
     }
   }
 
-  private func awaitMemory(_ queue: QueueHandle) throws(BrokerError) {
+  private func makeHold() -> MemoryHold {
     let end = NIOLoopBound<() -> Void>(
       { [weak self] in self?.finish(.failure(.memory(MemoryShortage()))) }, eventLoop: loop)
-    let hold = queues.gate.memory.makeHold { end.eventLoop.execute { end.value() } }
-    self.hold = hold
-    if hold.reserve(RecordWindow.maximumBytes, for: caller.user) { return try lockRecords(queue) }
-    hold.wait(for: RecordWindow.maximumBytes, of: caller.user, on: loop) { [self] isGranted in
-      if isGranted { open(lockRecords) } else { finish(.failure(.memory(MemoryShortage()))) }
-    }
+    return queues.gate.memory.makeHold { end.eventLoop.execute { end.value() } }
   }
 
+  /// Thousands of idle workers must not use up the budget, so a worker asks for memory only when records are offered to it.
+  /// Once it has had to wait for memory, it takes the records that are there, or gives the memory back.
   private func lockRecords(_ queue: QueueHandle) throws(BrokerError) {
-    // Thousands of idle workers must not use up the budget.
-    hold?.release()
-    let wait = max(.zero, deadline - queues.log.environment.now)
-    receive = try queue.receive(maximumRecords: maximumRecords, wait: wait) { [self] in finish($0) }
+    let isGranted = missingBytes.take() != nil
+    if !isGranted { hold = makeHold() }
+    let wait = isGranted ? .zero : max(.zero, deadline - queues.log.environment.now)
+    receive = try queue.receive(maximumRecords: maximumRecords, wait: wait) { [self] in
+      proceed(with: $0, wasGranted: isGranted)
+    }
+    receive?.mayTake = { [weak self] in isGranted || self?.hasMemory(for: $0) == true }
     var held = 0
     receive?.onTake = { [weak self] bytes in
       guard let self else { return }
@@ -87,13 +91,41 @@ package final class QueuePoll {
     }
   }
 
+  private func hasMemory(for bytes: Int) -> Bool {
+    // The worker may get none of the records after all.
+    defer { hold?.release() }
+    if hold?.reserve(bytes, for: caller.user) == true { return true }
+    missingBytes = bytes
+    return false
+  }
+
+  private func proceed(with result: Result<ReceivedRecords, BrokerError>, wasGranted: Bool) {
+    receive = nil
+    if case .failure(.memory) = result, let missingBytes {
+      hold?.wait(for: missingBytes, of: caller.user, on: loop) { [self] isGranted in
+        if isGranted { open(lockRecords) } else { finish(result) }
+      }
+    } else if case .success(let received) = result, received.items.isEmpty, wasGranted,
+      queues.log.environment.now < deadline
+    {
+      hold = nil
+      open(lockRecords)
+    } else {
+      finish(result)
+    }
+  }
+
   private func finish(_ result: Result<ReceivedRecords, BrokerError>) {
     guard let completion = completion.take() else { return }
     timer.take()?.cancel()
     receive.take()?.cancel()
-    // The connection counts the answer from here on.
-    hold.take()?.release()
-    completion(result)
+    let hold = hold.take()
+    guard case .success(var received) = result, !received.items.isEmpty else {
+      hold?.release()
+      return completion(result)
+    }
+    received.memory = hold
+    completion(.success(received))
   }
 }
 

@@ -1,3 +1,4 @@
+import Basics
 import GroupProtocols
 import LogFormat
 import NIOCore
@@ -16,6 +17,8 @@ package final class QueueReceive {
   var delivery = QueueDelivery()
   /// It gets the bytes of each part that is taken.
   var onTake: ((Int) -> Void)?
+  /// Tells whether the worker has memory for its first part, which has at most so many bytes.
+  var mayTake: ((Int) -> Bool)?
   private let queue: String
   private let caller: Caller
   private let gate: Gate
@@ -26,7 +29,7 @@ package final class QueueReceive {
   private var partitions: [QueuePartition] = []
   private var taken: [(source: QueuePartition, part: QueueDelivery.Part)] = []
   private var uncommitted = 0
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
   private(set) var isWaiting = true
 
   init(
@@ -86,6 +89,12 @@ package final class QueueReceive {
     return delivery.errors[source.number] == nil
   }
 
+  func hasMemory(for bytes: Int, from source: QueuePartition) -> Bool {
+    if hasRecords || mayTake?(bytes) != false { return true }
+    delivery.errors[source.number] = .memory(MemoryShortage())
+    return false
+  }
+
   /// - Returns: the completion for the write of the delivery.
   func take(_ part: QueueDelivery.Part, from source: QueuePartition) -> (BrokerError?) -> Void {
     taken.append((source, part))
@@ -115,7 +124,7 @@ package final class QueueReceive {
       return stopWaiting()
     }
     let delay = now < deadline ? deadline - now : Self.readCheckInterval
-    timer = environment.eventLoop.assumeIsolated().scheduleTask(in: delay) { [self] in checkDeadline() }
+    timer = environment.eventLoop.startTimer(in: delay) { [self] in checkDeadline() }
   }
 
   private func answerIfCommitted() {

@@ -1,7 +1,9 @@
 import Authorization
+import Basics
 package import LogFormat
 package import NIOCore
 package import ReplicaInterface
+import ReplicatedState
 package import Telemetry
 import Tracing
 
@@ -10,6 +12,9 @@ import Tracing
 ///
 /// Batches that the log has in memory are returned at once, if the consumer has memory left in ``ClientMemory``. They
 /// count against it until the next poll. Use the session on the event loop.
+///
+/// Only afterwards is it known how large the batches, a window and an answer are. If one of them does not fit, the
+/// consumer drops what it has and polls again, and that read waits until there is memory for all of it.
 package final class ReadSession {
   package enum Outcome {
     /// At least one, from the one that holds the offset.
@@ -33,12 +38,19 @@ package final class ReadSession {
   /// The leader has confirmed this node's tables since the last poll.
   private var isConfirmed = false
   private var waiter: ReadWaiter?
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
   private let hold: MemoryHold
   /// The size of the last batches, as they are stored.
   private var batchBytes = 0
   /// The size of the window that is open in them, or is going to be.
   private var windowBytes = 0
+  /// The memory that the last read has lacked, which the next one reserves.
+  private var missingBytes = 0
+  /// The part of that which the present read has.
+  private var promisedBytes = 0
+  private let onEnd: @Sendable () -> Void
+  /// The session's place among the jobs that decompress.
+  private let ticket: Int
   /// Whether the session has waited for the memory of its next read, and has it.
   private var hasMemory = false
   private var isWaitingForMemory = false
@@ -54,11 +66,22 @@ package final class ReadSession {
     self.partition = partition
     meter = ReadMeter(gate: gate, topic: topic, caller: caller, counters: partition.counters)
     cursor = ReadCursor(atEnd: atEnd)
-    hold = gate.memory.makeHold(onEnd: onEnd)
+    self.onEnd = onEnd
+    let ticket = gate.decompressions.makeTicket()
+    self.ticket = ticket
+    hold = gate.memory.makeHold { [decompressions = gate.decompressions] in
+      onEnd()
+      // A job that waits would keep the batches.
+      decompressions.withdraw(ticket)
+    }
   }
 
-  /// - Parameter wake: runs once if the result is nil. Poll again then, with the same offset.
-  package func poll(from offset: Offset, maximumBytes: Int, wake: @escaping () -> Void) -> Outcome? {
+  /// - Parameters:
+  ///   - maximumRecords: no more is read than it takes to have so many; nil: the consumer will take all.
+  ///   - wake: runs once if the result is nil. Poll again then, with the same offset.
+  package func poll(
+    from offset: Offset, maximumBytes: Int, maximumRecords: Int? = nil, wake: @escaping () -> Void
+  ) -> Outcome? {
     precondition(!isPending, "a consumer at \(offset) polls before it was woken")
     let step = cursor.step(at: offset, in: partition.extent)
     // A deletion that this node has applied is committed, so no retriable error may take its place.
@@ -82,7 +105,7 @@ package final class ReadSession {
     case .read:
       cursor.hasFollowed = true
       let allowance = meter.gate.readAllowance(on: meter.topic, to: meter.caller)
-      return read(from: offset, maximumBytes: min(maximumBytes, allowance), wake)
+      return read(ReadPlan(from: offset, bytes: min(maximumBytes, allowance), records: maximumRecords), wake)
     case .wait(let timeout):
       cursor.hasFollowed = true
       wait(for: offset, timeout: timeout, wake)
@@ -117,22 +140,43 @@ package final class ReadSession {
 
   // MARK: Memory
 
-  /// Decompresses one of the last batches off the event loop.
-  package func window(of batch: StoredRecords, from offset: Offset) -> EventLoopFuture<RecordWindow> {
+  /// Runs work on the last batches off the event loop, within a job of ``Decompressions``.
+  ///
+  /// - Parameter resultBytes: the memory of a result.
+  package func process<Value: Sendable>(
+    resultBytes: @escaping @Sendable (Value) -> Int, _ work: @escaping @Sendable () throws -> Value
+  ) -> EventLoopFuture<Value> {
+    // The session counts the batches, and withdraws the job when it is ended.
+    meter.gate.decompressions
+      .runOpeningWindows(for: meter.caller.user, holding: 0, as: ticket, resultBytes: resultBytes, work)
+      .hop(to: partition.log.environment.eventLoop)
+  }
+
+  /// Decompresses one of the last batches. nil: the window does not fit, so drop the batches and poll again.
+  package func window(of batch: StoredRecords, from offset: Offset) -> EventLoopFuture<RecordWindow?> {
     let decompressions = meter.gate.decompressions
-    return decompressions.runOpeningWindows(for: meter.caller.user, holding: batch.byteCount) {
-      try decompressions.window(of: batch, from: offset)
-    }
-    .hop(to: partition.log.environment.eventLoop).assumeIsolated().map { [self] window in
+    let opened: EventLoopFuture<RecordWindow> = process(
+      resultBytes: { $0.byteCount }, { try decompressions.window(of: batch, from: offset) })
+    return opened.assumeIsolated().map { [self] window -> RecordWindow? in
       windowBytes = max(window.byteCount, RecordWindow.maximumBytes)
-      noteProgress()
-      return window
+      return grow(to: heldBytes) ? window : nil
     }.nonisolated()
+  }
+
+  /// Counts an answer that was made of the last batches, until its connection does.
+  ///
+  /// - Returns: nil if it does not fit. Drop the answer and the batches then, and poll again.
+  package func admitAnswer(bytes: Int) -> MemoryHold? {
+    guard grow(to: batchBytes + windowBytes + bytes) else { return nil }
+    promisedBytes = 0
+    let answer = meter.gate.memory.makeHold(onEnd: onEnd)
+    answer.note(bytes, for: meter.caller.user, from: hold, leaving: heldBytes)
+    return answer
   }
 
   /// The consumer has taken some of the last batches, so others are ended before it.
   package func noteProgress() {
-    if !isPending, batchBytes > 0 { hold.note(batchBytes + windowBytes, for: meter.caller.user, madeProgress: true) }
+    if !isPending, batchBytes > 0 { hold.note(heldBytes, for: meter.caller.user, madeProgress: true) }
   }
 
   /// The consumer no longer has the batches that it was given.
@@ -150,6 +194,20 @@ package final class ReadSession {
     if isWaitingForMemory { hold.release() }
   }
 
+  private var heldBytes: Int { max(batchBytes + windowBytes, promisedBytes) }
+
+  /// The disk gives a whole batch however little is asked for, and its size is not known before.
+  private var largestReadBytes: Int {
+    let setting = partition.log.topics?.topic(of: partition.number)?.settings.maximumBatchBytes
+    return max(ConsumeLimits.maximumBytes, partition.log.batchLimits.raised(to: setting).maximumBatchBytes)
+  }
+
+  private func grow(to bytes: Int) -> Bool {
+    if hold.grow(to: bytes, for: meter.caller.user) { return true }
+    missingBytes = bytes
+    return false
+  }
+
   private func count(_ batches: [StoredRecords]) {
     batchBytes = batches.reduce(0) { $0 + $1.byteCount }
     windowBytes = batches.contains(where: \.isCompressed) ? RecordWindow.maximumBytes : 0
@@ -159,6 +217,7 @@ package final class ReadSession {
     isPending = true
     isWaitingForMemory = true
     batchBytes = 0
+    hold.release()
     hold.wait(for: bytes, of: meter.caller.user, on: partition.log.environment.eventLoop) { [self] isGranted in
       isWaitingForMemory = false
       hasMemory = isGranted
@@ -175,30 +234,35 @@ package final class ReadSession {
     wake()
   }
 
-  private func read(from offset: Offset, maximumBytes: Int, _ wake: @escaping () -> Void) -> Outcome? {
-    let cached = partition.readCached(from: offset, maximumBytes: maximumBytes)
-    if let cached { count(cached) }
-    // The disk gives a whole batch however little is asked for.
-    let bytes = cached == nil ? ConsumeLimits.maximumBytes : batchBytes + windowBytes
-    if exchange(&hasMemory, with: false) {
-      hold.note(bytes, for: meter.caller.user, madeProgress: true)
-    } else if !hold.reserve(bytes, for: meter.caller.user) {
+  private func read(_ wanted: ReadPlan, _ wake: @escaping () -> Void) -> Outcome? {
+    var plan = wanted
+    var isCached = false
+    while let step = nextStep(of: plan), let cached = partition.readCached(from: step.offset, maximumBytes: step.bytes)
+    {
+      plan.add(cached)
+      isCached = true
+    }
+    count(plan.batches)
+    let bytes = max(isCached ? batchBytes + windowBytes : largestReadBytes, missingBytes)
+    let user = meter.caller.user
+    guard exchange(&hasMemory, with: false) ? hold.grow(to: bytes, for: user) : hold.reserve(bytes, for: user) else {
       waitForMemory(bytes, wake)
       return nil
     }
+    promisedBytes = exchange(&missingBytes, with: 0)
     let span = traceRead?()
-    if let cached {
-      span?.end(reading: cached, fromMemory: true)
-      return .batches(cached)
+    if isCached {
+      span?.end(reading: plan.batches, fromMemory: true)
+      return .batches(plan.batches)
     }
     isPending = true
-    partition.read(from: offset, maximumBytes: maximumBytes).assumeIsolated().whenComplete { [self] result in
+    readDisk(plan) { [self] result in
       span?.end(reading: (try? result.get()) ?? [], fromMemory: false)
+      let offset = wanted.start
       switch result {
       case .success(let batches) where !batches.isEmpty:
         count(batches)
-        hold.note(batchBytes + windowBytes, for: meter.caller.user, madeProgress: true)
-        resume(with: .batches(batches), wake)
+        resume(with: grow(to: heldBytes) ? .batches(batches) : nil, wake)
       // It was removed meanwhile. The next poll looks at the extent again, which has to be another one.
       case .success:
         resume(with: partition.extent?.contains(offset) == true ? .failed(.unreadable(offset, nil)) : nil, wake)
@@ -208,11 +272,27 @@ package final class ReadSession {
     return nil
   }
 
+  private func nextStep(of plan: ReadPlan) -> ReadPlan.Step? {
+    guard let step = plan.next else { return nil }
+    return plan.batches.isEmpty || partition.extent?.contains(step.offset) == true ? step : nil
+  }
+
+  private func readDisk(_ plan: ReadPlan, _ completion: @escaping (Result<[StoredRecords], any Error>) -> Void) {
+    guard let step = nextStep(of: plan) else { return completion(.success(plan.batches)) }
+    partition.read(from: step.offset, maximumBytes: step.bytes).assumeIsolated().whenComplete { [self] result in
+      // After some batches, it is the consumer's next read that reports a failure.
+      if case .failure = result, plan.batches.isEmpty { return completion(result) }
+      var plan = plan
+      plan.add((try? result.get()) ?? [])
+      readDisk(plan, completion)
+    }
+  }
+
   private func wait(for offset: Offset, timeout: TimeAmount?, _ wake: @escaping () -> Void) {
     isPending = true
     var giveUp: ((EndUnconfirmed) -> Void)?
     if let timeout {
-      timer = partition.log.environment.eventLoop.assumeIsolated().scheduleTask(in: timeout) {
+      timer = partition.log.environment.eventLoop.startTimer(in: timeout) {
         self.resume(with: .timedOut, wake)
       }
     } else {

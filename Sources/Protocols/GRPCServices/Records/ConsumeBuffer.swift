@@ -46,12 +46,9 @@ struct ConsumeBuffer: ConsumeBufferProtocol {
 
   var isEmpty: Bool { batches.isEmpty }
 
-  func bytesToRead(forStream: Bool) -> Int {
-    switch shape {
-    case .record: forStream ? Self.streamReadBytes : 1
-    case .records(let limits), .batches(let limits): limits.bytes
-    }
-  }
+  var limits: ConsumeLimits { shape.limits }
+
+  func bytesToRead(forStream: Bool) -> Int { forStream && shape == .record ? Self.streamReadBytes : limits.bytes }
 
   /// Takes what was read from `next` on.
   mutating func add(_ read: [StoredRecords]) {
@@ -72,6 +69,8 @@ struct ConsumeBuffer: ConsumeBufferProtocol {
     }
     return .nothing
   }
+
+  mutating func dropBatches() { batches = [] }
 
   /// The records that were asked for.
   mutating func addDecompressed(_ window: RecordWindow) {

@@ -10,6 +10,8 @@ protocol ConsumeBufferProtocol {
   /// Whether all that was read has been sent.
   var isEmpty: Bool { get }
 
+  /// How much one answer may have.
+  var limits: ConsumeLimits { get }
   func bytesToRead(forStream: Bool) -> Int
 
   /// Returns the input still needed to write a response. Throws if the records at `next` cannot be read.
@@ -17,6 +19,8 @@ protocol ConsumeBufferProtocol {
   /// Takes what was read from `next` on.
   mutating func add(_ batches: [StoredRecords])
   mutating func addDecompressed(_ window: RecordWindow)
+  /// Forgets what was read and not sent. Only while a decompression is needed.
+  mutating func dropBatches()
 
   /// About how many bytes the next answer has.
   var answerCapacity: Int { get }

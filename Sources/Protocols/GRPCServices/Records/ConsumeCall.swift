@@ -113,7 +113,9 @@ final class ConsumeCall<Buffer: ConsumeBufferProtocol> {
 
   private func findBatches() {
     let bytes = buffer.bytesToRead(forStream: kind == .stream)
-    switch session.poll(from: buffer.next, maximumBytes: bytes, wake: { self.advance() }) {
+    // A stream sends the other records in its next answers.
+    let records = kind == .stream ? nil : buffer.limits.records
+    switch session.poll(from: buffer.next, maximumBytes: bytes, maximumRecords: records, wake: { self.advance() }) {
     case .batches(let batches): buffer.add(batches)
     case .timedOut: answerEmpty()
     case .failed(let error): call.finish(RPCStatus(error))
@@ -128,7 +130,7 @@ final class ConsumeCall<Buffer: ConsumeBufferProtocol> {
       guard !call.isEnded else { return }
       switch result {
       case .success(let window):
-        buffer.addDecompressed(window)
+        if let window { buffer.addDecompressed(window) } else { buffer.dropBatches() }
         advance()
       case .failure(let error): call.finish(RPCStatus(BrokerError(reading: buffer.next, error)))
       }

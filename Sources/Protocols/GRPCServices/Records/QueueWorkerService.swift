@@ -1,3 +1,4 @@
+import Basics
 package import Broker
 import GroupProtocols
 import LogFormat
@@ -29,6 +30,8 @@ package struct QueueWorkerService: Sendable {
       wait: call.fitting(.milliseconds(Int64(request.waitMilliseconds))), for: call.caller
     ) { result in
       call.proceed(with: result) { received in
+        // The connection counts the answer from here on.
+        defer { received.memory?.release() }
         call.send(capacity: QueueMessages.capacity(for: received)) { QueueMessages.write(received, to: &$0) }
         call.finish(.ok)
       }

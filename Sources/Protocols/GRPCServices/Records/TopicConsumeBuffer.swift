@@ -42,6 +42,8 @@ struct TopicConsumeBuffer: ConsumeBufferProtocol {
     return .nothing
   }
 
+  mutating func dropBatches() { batches = [] }
+
   /// The records that were asked for.
   mutating func addDecompressed(_ window: RecordWindow) {
     precondition(!batches.isEmpty, "records of a batch came, and no batch waits for them")
