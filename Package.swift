@@ -241,7 +241,7 @@ let supportLayer = layer(
   .target(name: "CProcessStart"),
   .target(name: "CBuildCommit"),
   // Utilities that several targets need and no library has: files, addresses, random numbers.
-  .target(name: "Basics", dependencies: [nioCore], swiftSettings: hotSettings),
+  .target(name: "Basics", dependencies: [nioCore, nioPosix, heap], swiftSettings: hotSettings),
   .target(name: "Subprocesses"),
   .target(name: "PlantedFaults"),
   // Files of settings that may change while a node runs.
@@ -408,8 +408,8 @@ let networkLayer = layer(
   .target(
     name: "RPCServer",
     dependencies: [
-      "ProgLogAPI", "Compression", nioCore, nioPosix, nioHTTP1, nioHTTP2, nioHPACK, nioSSL, swiftProtobuf, logging,
-      tracing,
+      "Basics", "ProgLogAPI", "Compression", nioCore, nioPosix, nioHTTP1, nioHTTP2, nioHPACK, nioSSL, swiftProtobuf,
+      logging, tracing,
     ]),
   // Connections between nodes.
   .target(

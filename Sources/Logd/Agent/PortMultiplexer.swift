@@ -271,7 +271,7 @@ final class FirstByteHandler: ChannelInboundHandler, RemovableChannelHandler {
   private let onSilence: () -> Void
   /// Gets the first bytes of a gRPC connection; true if another channel has taken the socket over.
   var moveClient: ((ByteBuffer) -> Bool)?
-  private var deadline: Scheduled<Void>?
+  private var deadline: LoopTimer?
 
   init(
     timeout: TimeAmount, onFirstByte: @escaping (PortProtocol) throws -> Void, onSilence: @escaping () -> Void
@@ -283,7 +283,7 @@ final class FirstByteHandler: ChannelInboundHandler, RemovableChannelHandler {
 
   func handlerAdded(context: ChannelHandlerContext) {
     let channel = context.channel
-    deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
+    deadline = context.eventLoop.startTimer(in: timeout) { [weak self] in
       self?.onSilence()
       channel.close(promise: nil)
     }

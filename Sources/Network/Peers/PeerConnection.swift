@@ -1,3 +1,4 @@
+import Basics
 import Certificates
 import LogFormat
 import NIOCore
@@ -97,7 +98,7 @@ package final class PeerConnection: ChannelInboundHandler {
   /// nil before it is greeted.
   private(set) var partner: Partner?
   private var context: ChannelHandlerContext?
-  private var deadline: Scheduled<Void>?
+  private var deadline: LoopTimer?
   private var assembler = FrameAssembler(maximumFrameBytes: HelloCodec.maximumBytes)
   private var codec: MessageCodec
   private var hasEnded = false
@@ -185,7 +186,7 @@ extension PeerConnection {
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
     let timeout = limits.greetingTimeout
-    deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
+    deadline = context.eventLoop.startTimer(in: timeout) { [weak self] in
       self?.fail(Failure.greetingTimeout(timeout))
     }
     guard case .dialer(let hello) = side else { return }
@@ -214,7 +215,7 @@ extension PeerConnection {
     guard phase == .open else { return }
     let delay = ending.timeLeft.part(.random(in: isDialed ? Self.dialersTurn : Self.acceptorsTurn))
     deadline?.cancel()
-    deadline = context.eventLoop.assumeIsolated().scheduleTask(in: delay) { self.owner.expiring(self) }
+    deadline = context.eventLoop.startTimer(in: delay) { self.owner.expiring(self) }
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {

@@ -1,3 +1,4 @@
+import Basics
 import NIOCore
 
 /// Takes a ``ProxyHeader`` off the start of a connection, gives its address to the lease, and leaves the pipeline.
@@ -14,7 +15,7 @@ final class ProxyHeaderHandler: ChannelInboundHandler, RemovableChannelHandler {
   private let lease: ConnectionLease
   private var state = State.reading
   private var held: ByteBuffer?
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
 
   init(_ policy: ProxyProtocol, lease: ConnectionLease) {
     self.policy = policy
@@ -44,7 +45,7 @@ final class ProxyHeaderHandler: ChannelInboundHandler, RemovableChannelHandler {
     case (.incomplete, true):
       held = input
       guard timer == nil else { return }
-      timer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) {
+      timer = context.eventLoop.startTimer(in: Self.timeout) {
         self.refuse(.invalid, "it did not end in time", context)
       }
     case (.complete(let client, let bytes), true):

@@ -1,3 +1,4 @@
+import Basics
 import HTTPTypes
 import NIOCore
 import NIOHTTPTypes
@@ -11,7 +12,7 @@ final class ClientPaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
 
   private let interval: TimeAmount
   private var pace = ClientPace()
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
   private var requests = 0
   /// The bytes received so far of the current request body, or nil if no body is arriving.
   private var received: Int?
@@ -62,7 +63,7 @@ final class ClientPaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
 
   private func lookLater(_ context: ChannelHandlerContext) {
     guard timer == nil else { return }
-    timer = context.eventLoop.assumeIsolated().scheduleTask(in: interval) {
+    timer = context.eventLoop.startTimer(in: interval) {
       self.timer = nil
       let turn = self.turn(context)
       if self.pace.isTooSlow(turn) { return context.close(promise: nil) }

@@ -61,7 +61,7 @@ package final class SilenceWatch {
   private let channel: any Channel
   private let purpose: SilentConnection.Purpose
   private let isAwaited: () -> Bool
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
 
   fileprivate init(_ channel: any Channel, _ purpose: SilentConnection.Purpose, _ isAwaited: @escaping () -> Bool) {
     self.channel = channel
@@ -87,7 +87,7 @@ package final class SilenceWatch {
   }
 
   private func check(in delay: TimeAmount) {
-    timer = channel.eventLoop.assumeIsolated().scheduleTask(in: delay) { [self] in
+    timer = channel.eventLoop.startTimer(in: delay) { [self] in
       // An attempt to connect has a timeout of its own.
       guard channel.isActive else { return check(in: TCPStatus.longestSilence) }
       guard let status = TCPStatus(of: channel) else { return }

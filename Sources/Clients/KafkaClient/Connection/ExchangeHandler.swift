@@ -1,3 +1,4 @@
+import Basics
 import NIOCore
 
 /// Why a request has no answer, other than by an error of the socket or of TLS.
@@ -25,7 +26,7 @@ final class ExchangeHandler: ChannelInboundHandler {
   private var pending: Pending?
   /// The bytes of the length until that is known, and then those behind it.
   private var frame = ByteBuffer()
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
   private var failure: (any Error)?
 
   /// - Parameters:
@@ -82,7 +83,7 @@ final class ExchangeHandler: ChannelInboundHandler {
     guard let current = pending else { return }
     let deadline = current.lastHeard + TimeAmount(current.timeout)
     guard deadline > .now() else { return fail(ExchangeFailure.silent(current.timeout), channel) }
-    timer = channel.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { self.watch(channel) }
+    timer = channel.eventLoop.startTimer(at: deadline) { self.watch(channel) }
   }
 
   private func fail(_ error: any Error, _ channel: any Channel) {

@@ -110,7 +110,7 @@ private final class TransitHandler: ChannelDuplexHandler {
   private var frames: FrameProgress
   /// Bytes that were written, and that the other machine had not acknowledged at the last look.
   private var backlog = 0
-  private var nextLook: Scheduled<Void>?
+  private var nextLook: LoopTimer?
 
   init(_ link: Link, isSecure: Bool) {
     self.link = link
@@ -140,7 +140,7 @@ private final class TransitHandler: ChannelDuplexHandler {
   /// The kernel does not announce acknowledgements, so it is asked.
   private func lookLater(at channel: any Channel) {
     guard self.nextLook == nil, self.backlog >= Self.leastBacklogBytes, channel.isActive else { return }
-    self.nextLook = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.lookInterval) {
+    self.nextLook = channel.eventLoop.startTimer(in: Self.lookInterval) {
       let left = channel.unacknowledgedBytes
       self.link.moved(max(self.backlog - left, 0), .outbound, hasMore: left >= Self.leastBacklogBytes)
       self.backlog = left

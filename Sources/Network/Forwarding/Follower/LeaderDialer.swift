@@ -1,3 +1,4 @@
+import Basics
 package import NIOCore
 
 /// Opens connections to the ``ForwardingServer`` of another member.
@@ -34,7 +35,7 @@ struct LeaderHandshake: Sendable {
   }
 
   private func greet(over connection: FrameHandler, _ completion: @escaping (Outcome) -> Void) {
-    let timer = connection.channel.eventLoop.assumeIsolated().scheduleTask(in: timeout) {
+    let timer = connection.channel.eventLoop.startTimer(in: timeout) {
       connection.close(Failure.unavailable("it did not answer the greeting"))
     }
     connection.onClose = { error in

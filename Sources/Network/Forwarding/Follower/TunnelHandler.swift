@@ -1,3 +1,4 @@
+import Basics
 import NIOCore
 
 /// Writes what one channel reads to another of the same event loop, and reads only while that is writable.
@@ -66,8 +67,8 @@ final class TunnelHandler: ChannelDuplexHandler {
 
   private func closeAfterOutput() {
     guard let channel = context?.channel else { return }
-    let timer = channel.eventLoop.scheduleTask(in: Self.lingerTime) { channel.close(promise: nil) }
-    channel.closeFuture.whenComplete { _ in timer.cancel() }
+    let timer = channel.eventLoop.startTimer(in: Self.lingerTime) { channel.close(promise: nil) }
+    channel.closeFuture.assumeIsolated().whenComplete { _ in timer.cancel() }
     afterOutput { $0.close(promise: nil) }
   }
 }

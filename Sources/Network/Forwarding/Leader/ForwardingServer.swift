@@ -43,7 +43,7 @@ package final class ForwardingServer {
     _ channel: any Channel, isCertified: @escaping (String) -> Bool, onGreeted: @escaping (Bool) throws -> Void
   ) throws {
     let connection = try FrameHandler(addedTo: channel)
-    let timer = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.greetingTimeout) { connection.close() }
+    let timer = channel.eventLoop.startTimer(in: Self.greetingTimeout) { connection.close() }
     connection.onClose = { error in
       timer.cancel()
       self.report(error, of: channel)
@@ -87,7 +87,7 @@ package final class ForwardingServer {
     connection.assembler.maximumFrameBytes =
       Self.jsonBytesPerByte * largest + ClientMemory.Limits.largestRequest(maximumBatchBytes: 0)
     connection.readsOnlyWhileWritable = true
-    let link = MemberLink(connection) { [self] call in
+    let link = MemberLink(connection, memory: broker.gate.memory) { [self] call in
       guard broker.takesWrites, broker.termAsLeader == greeting.term, let serve = services[call.request.api] else {
         return false
       }

@@ -1,3 +1,4 @@
+import Basics
 import NIOCore
 
 /// A TCP connection, on which each side says one thing. Confined to the event loop.
@@ -33,7 +34,7 @@ final class GossipStream: ChannelInboundHandler {
   private var decoder: StreamDecoder
   private var onOutcome: ((Result<StreamMessage, any Error>) -> Void)?
   private var onClose: (() -> Void)?
-  private var timers: [Scheduled<Void>] = []
+  private var timers: [LoopTimer] = []
   private var isClosed = false
 
   init(
@@ -60,7 +61,7 @@ final class GossipStream: ChannelInboundHandler {
 
   private func after(_ time: TimeAmount, _ body: @escaping (GossipStream) -> Void) {
     timers.append(
-      hub.eventLoop.assumeIsolated().scheduleTask(in: time) { [weak self] in
+      hub.eventLoop.startTimer(in: time) { [weak self] in
         if let self { body(self) }
       })
   }

@@ -1,3 +1,4 @@
+import Basics
 import NIOCore
 
 /// Sees what a client sends before HTTP/2's handler does, and cuts off the client that spends its `AbuseBudget` or leaves
@@ -10,7 +11,7 @@ final class AbuseGuard: ChannelInboundHandler {
   private let frameTimeout: TimeAmount
   private var budget: AbuseBudget
   private var scanner = FrameScanner()
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
   private var isCutOff = false
   private var context: ChannelHandlerContext?
 
@@ -54,7 +55,7 @@ final class AbuseGuard: ChannelInboundHandler {
 
   private func startTimer(_ context: ChannelHandlerContext) {
     let unit = scanner.completedUnits
-    timer = context.eventLoop.assumeIsolated().scheduleTask(in: frameTimeout) { [weak self] in
+    timer = context.eventLoop.startTimer(in: frameTimeout) { [weak self] in
       guard let self, let context = self.context else { return }
       self.timer = nil
       guard self.scanner.isIncomplete else { return }

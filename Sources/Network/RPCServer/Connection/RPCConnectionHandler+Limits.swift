@@ -1,3 +1,4 @@
+import Basics
 import NIOCore
 
 /// The size limit and timeout for the incomplete messages that a connection's calls hold.

@@ -1,3 +1,4 @@
+import Basics
 import Logging
 import NIOCore
 import NIOHPACK
@@ -48,17 +49,17 @@ final class RPCConnectionHandler: ChannelInboundHandler {
   var partialMessageBytes = 0
   var bufferedResponseBytes = 0
   var memory = HeldMemory()
-  var partialMessageTimer: Scheduled<Void>?
-  var deadlineTimer: Scheduled<Void>?
+  var partialMessageTimer: LoopTimer?
+  var deadlineTimer: LoopTimer?
   var nextDeadlineLook: NIODeadline?
   /// Whether the authenticator has accepted one of its calls.
   var hadLogin = false
   /// Is asked before each call that the interceptors let through; a status refuses the call.
   var admit: ((RPCPeer) -> RPCStatus?)?
   var client: SocketAddress?
-  private var idleTimer: Scheduled<Void>?
-  private var timers: [Scheduled<Void>] = []
-  private var keepaliveTimer: Scheduled<Void>?
+  private var idleTimer: LoopTimer?
+  private var timers: [LoopTimer] = []
+  private var keepaliveTimer: LoopTimer?
   private var cachedPeer: RPCPeer?
   private let identify: (() -> (any Sendable)?)?
 
@@ -506,12 +507,12 @@ extension RPCConnectionHandler {
     if let timer = schedule(delay, body) { timers.append(timer) }
   }
 
-  func schedule(_ delay: TimeAmount, _ body: @escaping (RPCConnectionHandler) -> Void) -> Scheduled<Void>? {
+  func schedule(_ delay: TimeAmount, _ body: @escaping (RPCConnectionHandler) -> Void) -> LoopTimer? {
     schedule(at: eventLoop.now + delay, body)
   }
 
-  func schedule(at time: NIODeadline, _ body: @escaping (RPCConnectionHandler) -> Void) -> Scheduled<Void>? {
-    context?.eventLoop.assumeIsolated().scheduleTask(deadline: time) { [weak self] in
+  func schedule(at time: NIODeadline, _ body: @escaping (RPCConnectionHandler) -> Void) -> LoopTimer? {
+    context?.eventLoop.startTimer(at: time) { [weak self] in
       if let self { body(self) }
     }
   }

@@ -1,3 +1,4 @@
+import Basics
 import DequeModule
 import GroupProtocols
 import LogFormat
@@ -42,7 +43,7 @@ final class QueuePartition {
   private var waiters: Deque<QueueReceive> = []
   private(set) var waiterCount = 0
   private var watch: ReadWaiter?
-  private var timer: (deadline: NIODeadline, task: Scheduled<Void>)?
+  private var timer: (deadline: NIODeadline, task: LoopTimer)?
   private var writeFailure: (error: BrokerError, retry: NIODeadline)?
   private var limitReached: BrokerError?
   private var isHeldUpByKeys = false
@@ -138,7 +139,7 @@ final class QueuePartition {
     guard let deadline else { return coordinator.schedule(self) }
     guard closure == nil, deadline < timer?.deadline ?? .distantFuture else { return }
     timer?.task.cancel()
-    let task = coordinator.log.environment.eventLoop.assumeIsolated().scheduleTask(in: max(.zero, deadline - now)) {
+    let task = coordinator.log.environment.eventLoop.startTimer(in: max(.zero, deadline - now)) {
       [self] in
       timer = nil
       wake()
@@ -250,7 +251,7 @@ final class QueuePartition {
       }
       intake.time = time.timestamp
     }
-    if !layout.offsets.isEmpty, waiter.mayRead(self) {
+    if !layout.offsets.isEmpty, waiter.mayRead(self), waiter.hasMemory(for: window.byteCount, from: self) {
       let (acquired, transitions) = core.acquire(&waiter.request.demand, from: layout, intake)
       if acquired.isEmpty {
         write(transitions)

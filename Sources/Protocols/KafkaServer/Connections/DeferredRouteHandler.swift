@@ -1,3 +1,4 @@
+import Basics
 import NIOCore
 
 /// Routes a connection only once its client has sent something. Its PROXY header is known by then, and a TCP health check costs
@@ -15,7 +16,7 @@ final class DeferredRouteHandler: ChannelDuplexHandler, RemovableChannelHandler 
   /// This holds one round of reads, because the socket is not read while the route is chosen.
   private var input: [ByteBuffer] = []
   private var isInputClosed = false
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
 
   /// - Parameters:
   ///   - timeout: closes a connection that has sent nothing for this long.
@@ -26,7 +27,7 @@ final class DeferredRouteHandler: ChannelDuplexHandler, RemovableChannelHandler 
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
-    timer = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) {
+    timer = context.eventLoop.startTimer(in: timeout) {
       context.close(promise: nil)
     }
   }

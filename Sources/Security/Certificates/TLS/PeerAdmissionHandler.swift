@@ -1,3 +1,4 @@
+import Basics
 package import NIOCore
 import NIOSSL
 import NIOTLS
@@ -31,7 +32,7 @@ package final class PeerAdmissionHandler: ChannelInboundHandler, RemovableChanne
   /// Whether a peer may show no certificate; it has no ``identity`` then.
   private let admitsGuests: Bool
   private var state = State.handshaking
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
   /// Who the peer is, once the handshake is completed.
   package var identity: CertificateIdentity? { peer?.identity }
   package private(set) var peer: (identity: CertificateIdentity, validity: ChainValidity)?
@@ -43,10 +44,8 @@ package final class PeerAdmissionHandler: ChannelInboundHandler, RemovableChanne
   }
 
   package func handlerAdded(context: ChannelHandlerContext) {
-    let box = NIOLoopBound((self, context), eventLoop: context.eventLoop)
-    timer = context.eventLoop.scheduleTask(in: timeout) {
-      let (handler, context) = box.value
-      if case .handshaking = handler.state { handler.refuse(.timedOut, context) }
+    timer = context.eventLoop.startTimer(in: timeout) {
+      if case .handshaking = self.state { self.refuse(.timedOut, context) }
     }
   }
 
