@@ -20,7 +20,8 @@ extension DescriptorBudget {
     // HTTP's servers and all clients share NIO's own group of loops.
     let budget = Self(
       limit: Int(clamping: limit.rlim_cur),
-      eventLoops: 1 + configuration.ioThreads + NIOSingletons.groupLoopCountSuggestion, readers: NodeThreads.poolSize,
+      eventLoops: 1 + configuration.ioThreadCount() + NIOSingletons.groupLoopCountSuggestion,
+      readers: NodeThreads.poolSize,
       hasArchive: configuration.files.archiveURL != nil)
     if !budget.isCovered {
       logger.warning(

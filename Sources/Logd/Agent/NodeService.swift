@@ -50,7 +50,8 @@ struct NodeService: Service {
     Allocator.keepMemoryOfBatches()
     let trimmer = Task { try? await HeapTrimmer.run(share: memory) }
     defer { trimmer.cancel() }
-    let threads = NodeThreads(ioThreads: configuration.ioThreads, memory: memory, turns: LoopTurns(logger: logger))
+    let threads = NodeThreads(
+      ioThreads: configuration.ioThreadCount(), memory: memory, turns: LoopTurns(logger: logger))
     do { try await serve(on: threads, security, membership, gossip) } catch {
       try? await threads.shutDown()
       throw error
@@ -181,7 +182,8 @@ struct NodeService: Service {
     let gate = Gate(
       access: security?.access, limiter: limiter, addresses: addresses, environment: replica.environment,
       memory: .init(
-        maximumBatchBytes: replica.batchLimits.maximumBatchBytes, ioThreads: configuration.ioThreads, share: memory),
+        maximumBatchBytes: replica.batchLimits.maximumBatchBytes, ioThreads: configuration.ioThreadCount(),
+        share: memory),
       logger: logger
     )
     let autoCreation = configuration.kafka.partitionsOfNewTopics.map {

@@ -10,8 +10,7 @@ struct NodeThreads {
   /// the main loop.
   private static let poolSizes = 2...16
 
-  /// The number of cores obeys a container's CPU limit.
-  static var poolSize: Int { min(max(System.coreCount, poolSizes.lowerBound), poolSizes.upperBound) }
+  static var poolSize: Int { min(max(ProcessLimits.current.cores, poolSizes.lowerBound), poolSizes.upperBound) }
 
   /// One loop orders all records: a produce call goes from its socket to the log without a hop.
   private let main: MultiThreadedEventLoopGroup

@@ -97,8 +97,8 @@ package struct NodeConfiguration: Sendable, Equatable {
   package var tracesFile: String?
   /// Limits for users and topics; nil: there are none.
   package var limitsFile: String?
-  /// Event loops for the connections of gRPC clients; 0: the replica's serves them too.
-  package var ioThreads = 0
+  /// Event loops for the connections of clients; 0: the replica's serves them too; nil: see ``ioThreadCount(within:)``.
+  package var ioThreads: Int?
   /// The most metric series for topics and groups; 0 turns them off. The default is enough for 1,500 topics, and as
   /// many groups that read two each.
   package var maximumMetricSeries = 30_000

@@ -233,7 +233,7 @@ extension SettingKey {
         "Beyond this, the oldest records leave the disk and are read from the archive; 0 keeps all on the disk.")
     case .ioThreads:
       Setting(
-        .count(0...64), \.ioThreads,
+        .count(0...64), \.ioThreads, default: "the cores less two, at most 4",
         "Extra threads for sockets and TLS: of gRPC and Kafka clients, and of a leader's entries. They help where cores are idle."
       )
     case .initialClusterVersion:

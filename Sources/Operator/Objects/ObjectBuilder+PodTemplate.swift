@@ -175,16 +175,14 @@ extension ObjectBuilder {
 
   static let ioThreadsVariable = "PROGLOG_IO_THREADS"
 
-  /// The event loop and the storage thread take two processors. Each further one gets a thread, as far as one loop keeps those busy.
-  private static let processorsWithIOThread = 3...6
-
+  /// A server sees only its CPU limit, and not its request.
   private var ioThreads: Int {
     let resources = spec.pods.resources
     // Kubernetes takes the limit for a missing request.
     guard let request = (resources.requests["cpu"] ?? resources.limits["cpu"]).flatMap({ Quantity($0) }),
       !spec.additions.environment.contains(where: { $0["name"]?.string?.hasSuffix("_IO_THREADS") == true })
     else { return 0 }
-    return Self.processorsWithIOThread.count { Quantity("\($0)").map { $0 <= request } == true }
+    return IOThreads.count { Quantity("\($0)").map { $0 <= request } == true }
   }
 
   /// The pod's name, which the kubelet puts in.
