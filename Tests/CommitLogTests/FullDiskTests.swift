@@ -12,11 +12,11 @@ private final class SmallFileSystem: Sendable {
   private static let prefix = "/tmp/commitlog-full-"
   let path: String
 
-  init(bytes: Int) throws {
+  init(bytes: Int, inodes: Int? = nil) throws {
     Self.removeStale()
     path = Self.prefix + "\(getpid())-\(UInt32.random(in: 0 ... .max))"
     _ = try DiskFileSystem().makeDirectory(path)
-    guard mount("tmpfs", path, "tmpfs", 0, "size=\(bytes)") == 0 else {
+    guard mount("tmpfs", path, "tmpfs", 0, "size=\(bytes)" + (inodes.map { ",nr_inodes=\($0)" } ?? "")) == 0 else {
       let number = errno
       rmdir(path)
       throw LogError.failed("mount", path, errno: number)
@@ -147,6 +147,29 @@ struct FullDiskTests {
     try log.close()
     log = try Log(directory: disk.path, configuration: configuration)
     #expect(try log.values() == ["there is room"])
+  }
+
+  @Test("a disk without a free inode takes entries without records, and records again when it has inodes")
+  func inodes() throws {
+    let disk = try SmallFileSystem(bytes: 4 << 20, inodes: 64)
+    var configuration = Self.configuration
+    configuration.reserveBytes = 64 << 10
+    let log = try Log(directory: disk.path, configuration: configuration)
+    var fillers = 0
+    while (try? DiskFile("\(disk.path)/filler-\(fillers)", .created)) != nil { fillers += 1 }
+    while (try? log.add([String(repeating: "x", count: 1000)])) != nil { try log.flush() }
+    let values = try log.values()
+    #expect(!values.isEmpty && log.segmentCount == 1 && !log.hasSpace(for: 1000))
+
+    try log.append([entry(.mergeChange(.endSegment, timestamp: Timestamp(microseconds: 1)), after: log.acceptedEnd)])
+    try log.flush()
+    #expect(log.segmentCount == 2)
+    #expect(throws: LogError.self) { try log.add(["no room"]) }
+    #expect(try log.values() == values)
+
+    for number in 0..<fillers { try Files.remove("\(disk.path)/filler-\(number)") }
+    #expect(log.hasSpace(for: 1000))
+    try log.add(["there is room"])
   }
 
   private func entry(_ batch: RecordBatch, after end: LogEnd) -> RecordBatch {

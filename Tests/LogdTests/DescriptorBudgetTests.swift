@@ -37,8 +37,8 @@ import Testing
   // MARK: The budget
 
   @Test(arguments: [
-    (256, false, 64, false), (512, false, 167, true), (512, true, 71, true), (1_024, false, 551, true),
-    (1_024, true, 455, true), (4_096, false, 3_111, true), (65_536, false, 63_591, true),
+    (256, false, 64, false), (512, false, 161, true), (512, true, 65, true), (1_024, false, 545, true),
+    (1_024, true, 449, true), (4_096, false, 3_105, true), (65_536, false, 63_585, true),
   ])
   func `Clients get what the reserve leaves`(limit: Int, hasArchive: Bool, connections: Int, isCovered: Bool) {
     let budget = Self.budget(limit, hasArchive: hasArchive)

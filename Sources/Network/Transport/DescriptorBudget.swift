@@ -5,8 +5,8 @@
 package struct DescriptorBudget: Equatable, Sendable {
   /// The log keeps 64 sealed segments open, each with its store and its index. Merged files are open only during a read.
   package static let sealedSegmentFiles = 128
-  /// For the last segment, the lock, the vote, the end mark, and the files that a merge, a repair or a reload has open.
-  private static let workingFiles = 24
+  /// For the last segment, the lock, the vote, the end mark, the reserved inodes, and the files that a merge, a repair or a reload has open.
+  private static let workingFiles = 30
   /// A thread that reads may hold a segment that the log has let go of, or load from four merged files at once.
   private static let filesPerReader = 4
   /// For the standard streams, six listeners, and libdispatch's timers and signals.

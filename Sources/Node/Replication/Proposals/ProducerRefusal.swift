@@ -14,6 +14,9 @@ enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
 
   static let labels = ["disk_full", "disk_space_low", "memory_full", "overloaded", "too_many_producers"]
 
+  /// A lack of inodes counts as a lack of space, and neither an error nor a member's report says which it is.
+  private static let inodeHint = ". If df shows free space, inodes have run out: see df -i"
+
   /// In the metric and the log.
   var label: String {
     switch self {
@@ -29,9 +32,10 @@ enum ProducerRefusal: Hashable, Sendable, CustomStringConvertible {
     switch self {
     case .diskFull(let isHeld):
       "producers are refused because the leader's disk takes no records; \(Self.remedyForSpace(isHeld: isHeld))"
+        + Self.inodeHint
     case .diskSpaceLow(let space, let isHeld):
       "producers are refused because a quorum has only \(space.freeBytes >> 20) MiB of disk space free, and "
-        + "\(space.requiredBytes >> 20) MiB must stay free; \(Self.remedyForSpace(isHeld: isHeld))"
+        + "\(space.requiredBytes >> 20) MiB must stay free; \(Self.remedyForSpace(isHeld: isHeld))" + Self.inodeHint
     case .memoryFull(let remedy):
       "producers are refused because no memory is left to keep track of more records in so many partitions: \(remedy)"
     case .overloaded:

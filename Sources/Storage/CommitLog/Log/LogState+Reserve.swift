@@ -1,6 +1,6 @@
 import LogFormat
 
-/// Blocks kept for what must be written on a full disk, so that it can be led out of that.
+/// Blocks and inodes kept for what must be written on a full disk, so that it can be led out of that.
 ///
 /// Records are refused when the disk has no more; what the log writes beside them then takes blocks from the reserve: the first
 /// entry of a term, members, retention, the note of a cut, the next segment. Records are taken again when the reserve is whole.
@@ -13,6 +13,8 @@ extension LogState {
   /// The reserve is released in this many parts. One is enough for most writes, and the rest stays reserved if another
   /// process fills the disk.
   private static let shareOfReserve = 8
+  /// A new segment may take two, for its store and an index of the segment before it.
+  private static let inodesInReserve = 6
   /// The first block stays, for the note.
   private static let blockBytes = 4096
 
@@ -20,6 +22,7 @@ extension LogState {
   /// - Returns: up to where the log is known to be committed.
   mutating func openReserve() -> LogIndex? {
     var note: CommitNote?
+    missingInodes = configuration.reserveBytes > 0 ? Self.inodesInReserve : 0
     do throws(LogError) {
       if directory.has(Self.reserveName) {
         let file = try directory.open(Self.reserveName, .existing)
@@ -44,6 +47,18 @@ extension LogState {
   }
 
   mutating func fillReserve() throws(LogError) {
+    try fillBlocks()
+    guard missingInodes > 0 else { return }
+    // All or none, as with the blocks: a merge may need the few that are free.
+    var inodes: [HeldInode] = []
+    while inodes.count < missingInodes, let inode = try directory.fileSystem.holdInode(in: directory.path) {
+      inodes.append(inode)
+    }
+    reservedInodes += inodes
+    missingInodes = 0
+  }
+
+  private mutating func fillBlocks() throws(LogError) {
     guard reservedBytes < configuration.reserveBytes else { return }
     let file = try directory.open(Self.reserveName, .kept)
     do throws(LogError) {
@@ -69,6 +84,8 @@ extension LogState {
         let rest = max(Self.blockBytes, reservedBytes - share)
         try directory.open(Self.reserveName, .existing).truncate(to: UInt64(rest))
         reservedBytes = rest
+        // The error does not say which of the two is lacking.
+        if reservedInodes.popLast() != nil { missingInodes += 1 }
       }
     }
   }

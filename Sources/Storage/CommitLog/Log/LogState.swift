@@ -36,6 +36,9 @@ struct LogState {
   var sealedSinceFlush: [(segment: Segment, end: FilePosition)] = []
   /// The current size of the reserve that is kept for a full disk.
   var reservedBytes = 0
+  /// The inodes of that reserve, and how many it lacks.
+  var reservedInodes: [HeldInode] = []
+  var missingInodes = 0
   /// Why nothing more is done.
   var failure: LogError?
   var lock: DirectoryLock?

@@ -73,4 +73,25 @@ package struct DiskFileSystem: FileSystem {
   package func remove(_ path: String) throws(LogError) {
     guard unlink(path) == 0 || errno == ENOENT else { throw .failed("remove", path, errno: errno) }
   }
+
+  package func holdInode(in directory: String) throws(LogError) -> HeldInode? {
+    let descriptor = Glibc.open(directory, Self.unnamedFile | O_WRONLY | O_CLOEXEC, 0o600)
+    if descriptor >= 0 { return HeldInode(descriptor) }
+    let error = LogError.failed("open", directory, errno: errno)
+    // NFS, for one, has no files without names.
+    guard case .noSpace = error else { return nil }
+    throw error
+  }
+
+  /// Linux's `O_TMPFILE`, which Swift does not import.
+  private static let unnamedFile = 0o20_000_000 | O_DIRECTORY
+}
+
+/// An empty file without a name. Its inode is free again with the last reference, or after a crash.
+package final class HeldInode: Sendable {
+  private let descriptor: Int32
+
+  fileprivate init(_ descriptor: Int32) { self.descriptor = descriptor }
+
+  deinit { close(descriptor) }
 }

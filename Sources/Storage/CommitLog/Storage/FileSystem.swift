@@ -25,11 +25,15 @@ package protocol FileSystem: Sendable {
   func rename(_ path: String, to target: String) throws(LogError)
   /// Removes a name; it is no error when it is not there. Who has the file open goes on with it.
   func remove(_ path: String) throws(LogError)
+  /// Takes one of the inodes of a directory's file system; nil if this file system cannot hold one.
+  func holdInode(in directory: String) throws(LogError) -> HeldInode?
 }
 
 extension FileSystem {
   /// A file system without links needs no more than this.
   package func openRefusingLink(_ path: String) throws(LogError) -> any File { try open(path, .reading) }
+
+  package func holdInode(in directory: String) throws(LogError) -> HeldInode? { nil }
 }
 
 package enum DirectoryCreation: Sendable {
