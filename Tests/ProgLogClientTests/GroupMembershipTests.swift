@@ -164,13 +164,7 @@ import Testing
 
   @Test func `A record beyond the end of a read is not counted as processed`() throws {
     var position = RunPosition(PartitionPosition(Self.source, 0..<3, limit: nil))
-    var message = Log_V2_ConsumeResponse()
-    message.records = [0, 3].map { (offset: UInt64) in
-      var record = Log_V2_Record()
-      record.offset = offset
-      return record
-    }
-    message.nextOffset = 4
+    let message = PartitionMessage(records: Array(Self.records([0, 3])), nextOffset: 4)
     #expect(try position.take(message).records == [RecordRun(source: Self.source, records: Self.records([0]), next: 3)])
   }
 }

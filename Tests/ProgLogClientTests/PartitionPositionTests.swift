@@ -1,5 +1,6 @@
 import FoundationEssentials
 import ProgLogAPI
+import SwiftProtobuf
 import Testing
 
 @testable import ProgLogClient
@@ -8,15 +9,36 @@ import Testing
 struct PartitionPositionTests {
   private let place = TopicPartition(topic: "a", partition: 2)
 
-  private func message(_ offsets: [UInt64], next: UInt64 = 0) -> Log_V2_ConsumeResponse {
-    var message = Log_V2_ConsumeResponse()
-    message.records = offsets.map { offset in
-      var record = Log_V2_Record()
-      record.offset = offset
-      return record
+  private func message(_ offsets: [UInt64], next: UInt64 = 0) -> PartitionMessage {
+    PartitionMessage(records: offsets.map { self.consumed(TopicRecord(value: nil), at: $0) }, nextOffset: next)
+  }
+
+  private func consumed(_ record: TopicRecord, at offset: UInt64) -> ConsumedRecord {
+    ConsumedRecord(topic: "a", partition: 2, offset: offset, record: record)
+  }
+
+  @Test("a message is read as SwiftProtobuf has written it, and one that is cut off is refused")
+  func reads() throws {
+    let records = [
+      TopicRecord(value: nil), TopicRecord(key: [], value: []),
+      TopicRecord(
+        key: [1], value: Array(repeating: 0xFF, count: 300),
+        headers: [.init(name: "é", value: [2]), .init(name: "", value: nil), .init(name: "n", value: [])],
+        timestamp: Date(timeIntervalSince1970: -1)),
+    ]
+    let expected = zip(records, [0, 1, 1 << 40] as [UInt64]).map { self.consumed($0, at: $1) }
+    var response = Log_V2_ConsumeResponse()
+    response.records = expected.map { consumed in
+      var message = consumed.record.message
+      message.offset = consumed.offset
+      return message
     }
-    message.nextOffset = next
-    return message
+    response.nextOffset = 1 << 41
+    response.endOffset = 1 << 42
+    let bytes: [UInt8] = try response.serializedBytes()
+    let deserializer = PartitionMessage.Deserializer(source: self.place)
+    #expect(try deserializer.deserialize(bytes) == PartitionMessage(records: expected, nextOffset: 1 << 41))
+    #expect(throws: (any Error).self) { try deserializer.deserialize(Array(bytes.prefix(100))) }
   }
 
   @Test(

@@ -40,6 +40,21 @@ struct TopicProducerTests {
     #expect(log.calls("TopicProduceStream") == 1 && log.calls("ListTopics") == 1)
   }
 
+  @Test("records that are queued together share a batch, as far as the buffer has space")
+  func together() async throws {
+    try await self.log(["a": 3]).serve { client in
+      var configuration = ProducerConfiguration()
+      configuration.bufferBytes = 100 * (1 + ProducerQueue.recordOverheadBytes)
+      let producer = client.makeTopicProducer(configuration)
+      let records = [(record: TopicRecord, partition: Int?)](repeating: (TopicRecord(value: [1]), nil), count: 150)
+      let sent = try await producer.send(prefixOf: records[...], to: "a")
+      #expect(try await self.offsets(sent) == Array(0..<100))
+      #expect(sent.allSatisfy { $0.acknowledgement.batch === sent[0].acknowledgement.batch })
+      #expect(sent.last?.acknowledgement.knownOffset == 99)
+      try await producer.close()
+    }
+  }
+
   @Test("records without a key are spread over all partitions, and one stream serves several topics")
   func spread() async throws {
     let log = self.log(["a": 3, "b": 2])

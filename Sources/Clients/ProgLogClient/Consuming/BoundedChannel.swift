@@ -41,7 +41,8 @@ package final class BoundedChannel<Element: Sendable>: Sendable {
     while true {
       let (isSent, receiver) = self.state.withLock { state in
         guard state.bytes < self.limit else { return (false, nil as CheckedContinuation<Void, Never>?) }
-        state.elements += elements
+        // A reader that keeps up gets the array itself, and no element is copied.
+        if state.elements.isEmpty { state.elements = elements } else { state.elements += elements }
         state.bytes += bytes
         return (true, state.takeReceiver())
       }

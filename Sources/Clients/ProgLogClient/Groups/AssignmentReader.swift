@@ -88,7 +88,7 @@ struct RunPosition: ReadPosition {
   var next: UInt64 { self.position.next }
   var isAtEnd: Bool { self.position.isAtEnd }
 
-  mutating func take(_ message: Log_V2_ConsumeResponse) throws(ProgLogError) -> (records: [RecordRun], bytes: Int) {
+  mutating func take(_ message: PartitionMessage) throws(ProgLogError) -> (records: [RecordRun], bytes: Int) {
     let before = self.next
     let (records, bytes) = try self.position.take(message)
     guard self.next > before else { return ([], 0) }
@@ -99,7 +99,7 @@ struct RunPosition: ReadPosition {
 
   func stream(
     from node: Node, maximumBytes: Int, options: CallOptions,
-    _ body: @escaping @Sendable (RPCAsyncSequence<Log_V2_ConsumeResponse, any Error>) async throws -> Void
+    _ body: @escaping @Sendable (RPCAsyncSequence<PartitionMessage, any Error>) async throws -> Void
   ) async throws {
     try await self.position.stream(from: node, maximumBytes: maximumBytes, options: options, body)
   }

@@ -13,8 +13,8 @@ public struct Acknowledgement: Sendable {
     get async throws { try await self.batch.offset(at: self.index) }
   }
 
-  /// Whether both become known together.
-  package func isOfSameBatch(as other: Acknowledgement) -> Bool { self.batch === other.batch }
+  /// The offset if the record is durable already; nil if it is not, or has failed.
+  package var knownOffset: UInt64? { try? self.batch.result(at: self.index)?.get() }
 }
 
 /// The eventual result of a batch.
@@ -41,13 +41,17 @@ final class BatchOutcome: Sendable {
     self.changes.bump()
   }
 
-  /// The offset of a record, by its place in the batch.
+  /// The offset of a record, by its place in the batch; nil while it is not known.
+  func result(at index: Int) -> Result<UInt64, ProgLogError>? {
+    let part = self.state.withLock { $0.parts.first { $0.records.contains(index) } }
+    return part.map { part in part.result.map { $0 + UInt64(index - part.records.lowerBound) } }
+  }
+
+  /// Waits for it.
   func offset(at index: Int) async throws -> UInt64 {
     while true {
       let seen = self.changes.count
-      if let part = self.state.withLock({ $0.parts.first { $0.records.contains(index) } }) {
-        return try part.result.get() + UInt64(index - part.records.lowerBound)
-      }
+      if let result = self.result(at: index) { return try result.get() }
       try Task.checkCancellation()
       await self.changes.wait(past: seen)
     }

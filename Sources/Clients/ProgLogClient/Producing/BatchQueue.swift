@@ -104,11 +104,13 @@ struct BatchQueue<Value: Batchable>: Sendable {
   ///
   /// - Returns: its place, and whether there is something to do now for whoever sends.
   mutating func add(_ value: Value, at now: Instant) -> (batch: BatchID, index: Int, wakes: Bool) {
-    if let open, open.bytes + value.byteCount > self.batchBytes { self.closeBatch() }
-    var batch = self.open ?? self.beginBatch(at: now)
+    let valueBytes = value.byteCount
+    if let bytes = self.open?.bytes, bytes + valueBytes > self.batchBytes { self.closeBatch() }
+    // Taken out, because an array that is held twice would be copied for each record.
+    var batch = self.open.take() ?? self.beginBatch(at: now)
     let wasEmpty = batch.values.isEmpty
     batch.values.append(value)
-    let charge = value.byteCount + Self.recordOverheadBytes
+    let charge = valueBytes + Self.recordOverheadBytes
     batch.bytes += charge
     self.bufferedBytes += charge
     self.open = batch

@@ -106,41 +106,56 @@ final class BatchSender<Queue: SendingQueue>: Sendable {
 
   // MARK: What callers do
 
-  /// Queues a record. Waits while the buffer is full.
+  /// Queues as many of the records as the buffer has space for, and at least one. Waits while the buffer is full.
+  ///
+  /// They are queued at once, so they fill batches even without a linger.
   ///
   /// - Parameters:
-  ///   - bytes: of the record.
-  ///   - add: puts it into the queue, and returns its batch, its place there, and whether there is something to do now
+  ///   - records: at least one.
+  ///   - bytes: returns the size of a record.
+  ///   - add: puts one into the queue, and returns its batch, its place there, and whether there is something to do now
   ///     for whoever sends.
-  /// - Throws: the error that the producer failed with, ``ProgLogError/closed``, or `CancellationError`; the record is
-  ///   not queued then.
-  func send(
-    bytes: Int, _ add: (inout Queue) -> (batch: Queue.BatchID, index: Int, wakes: Bool)
-  ) async throws -> Acknowledgement {
+  /// - Returns: one acknowledgement for each record that was queued.
+  /// - Throws: the error that the producer failed with, ``ProgLogError/closed``, or `CancellationError`; no record is
+  ///   queued then.
+  func send<Item: Sendable>(
+    prefixOf records: ArraySlice<Item>, bytes: (Item) -> Int,
+    _ add: (inout Queue, Item, Queue.Instant) -> (batch: Queue.BatchID, index: Int, wakes: Bool)
+  ) async throws -> [Acknowledgement] {
     while true {
-      let attempt = try self.state.withLock { state throws -> (Acknowledgement, wakes: Bool)? in
+      let (acknowledgements, wakes) = try self.state.withLock { state throws -> ([Acknowledgement], Bool) in
         if let failure = state.queue.failure { throw failure }
         if state.queue.isClosing { throw ProgLogError.closed }
-        guard state.queue.hasSpace(for: bytes) else { return nil }
-        let (batch, index, wakes) = add(&state.queue)
-        let outcome = state.outcomes[batch] ?? BatchOutcome()
-        state.outcomes[batch] = outcome
-        if let tracer = self.client.configuration.tracer, state.spans[batch] == nil {
-          let span = tracer.startAnySpan("send", context: .current ?? .topLevel, ofKind: .producer)
-          state.spans[batch] = CallSpan(span: span, tracer: tracer)
+        let now = ContinuousClock.now
+        var acknowledgements: [Acknowledgement] = []
+        var wakes = false
+        for record in records {
+          guard state.queue.hasSpace(for: bytes(record)) else { break }
+          let added = add(&state.queue, record, now)
+          let outcome = state.outcomes[added.batch] ?? self.begin(added.batch, in: &state)
+          acknowledgements.append(Acknowledgement(batch: outcome, index: added.index))
+          wakes = wakes || added.wakes
         }
-        return (Acknowledgement(batch: outcome, index: index), wakes)
+        return (acknowledgements, wakes)
       }
-      if let (acknowledgement, wakes) = attempt {
-        if wakes { self.work.bump() }
-        return acknowledgement
-      }
+      if wakes { self.work.bump() }
+      if !acknowledgements.isEmpty { return acknowledgements }
       guard !Task.isCancelled else {
         self.passOn()
         throw CancellationError()
       }
-      await self.waitForSpace(bytes)
+      await self.waitForSpace(bytes(records[records.startIndex]))
     }
+  }
+
+  private func begin(_ batch: Queue.BatchID, in state: inout State) -> BatchOutcome {
+    let outcome = BatchOutcome()
+    state.outcomes[batch] = outcome
+    if let tracer = self.client.configuration.tracer {
+      let span = tracer.startAnySpan("send", context: .current ?? .topLevel, ofKind: .producer)
+      state.spans[batch] = CallSpan(span: span, tracer: tracer)
+    }
+    return outcome
   }
 
   /// Lets the next one look for space, for this one may have been woken and does not take it.

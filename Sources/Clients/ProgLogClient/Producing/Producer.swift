@@ -28,7 +28,15 @@ public final class Producer: Sendable {
   ///   not queued then.
   @discardableResult
   public func send(_ value: [UInt8]) async throws -> Acknowledgement {
-    try await self.sender.send(bytes: value.count) { queue in queue.add(value, at: .now) }
+    try await self.send(prefixOf: [value])[0]
+  }
+
+  /// The same for several records, as far as the buffer has space. They share batches even without a linger.
+  ///
+  /// - Parameter values: at least one.
+  /// - Returns: a promise for each record that was queued, and at least one.
+  package func send(prefixOf values: ArraySlice<[UInt8]>) async throws -> [Acknowledgement] {
+    try await self.sender.send(prefixOf: values, bytes: { $0.count }) { queue, value, now in queue.add(value, at: now) }
   }
 
   /// Sends the last batch without waiting for more records, and waits until all records queued so far have been

@@ -1,4 +1,5 @@
 import GRPCCore
+import GRPCProtobuf
 import ProgLogAPI
 
 /// Where a consumer stands in a partition: which record is next, and where it ends. A value.
@@ -39,9 +40,9 @@ extension PartitionPosition: ReadPosition {
   var isAtEnd: Bool { self.next >= self.end || self.left == 0 }
 
   mutating func take(
-    _ message: Log_V2_ConsumeResponse
+    _ message: PartitionMessage
   ) throws(ProgLogError) -> (records: [ConsumedRecord], bytes: Int) {
-    var taken: [ConsumedRecord] = []
+    var taken = 0
     var bytes = 0
     for record in message.records where !self.isAtEnd {
       guard record.offset >= self.next, record.offset < .max else {
@@ -50,24 +51,25 @@ extension PartitionPosition: ReadPosition {
       }
       self.next = record.offset + 1
       guard record.offset < self.end else { break }
-      let content = TopicRecord(record)
-      taken.append(
-        ConsumedRecord(
-          topic: self.source.topic, partition: self.source.partition, offset: record.offset, record: content))
-      bytes += content.byteCount + MemoryLayout<ConsumedRecord>.size
+      taken += 1
+      bytes += record.record.byteCount + MemoryLayout<ConsumedRecord>.size
       self.left -= 1
     }
     if !self.isAtEnd { self.next = max(self.next, message.nextOffset) }
-    return (taken, bytes)
+    return (Array(message.records.prefix(taken)), bytes)
   }
 
   func stream(
     from node: Node, maximumBytes: Int, options: CallOptions,
-    _ body: @escaping @Sendable (RPCAsyncSequence<Log_V2_ConsumeResponse, any Error>) async throws -> Void
+    _ body: @escaping @Sendable (RPCAsyncSequence<PartitionMessage, any Error>) async throws -> Void
   ) async throws {
     let request = self.request(maximumBytes: maximumBytes)
     try await ProgLogError.explainingMissingTopics {
-      try await node.topics.consumeStream(request, options: options) { try await body($0.messages) }
+      try await node.connection.serverStreaming(
+        request: ClientRequest(message: request), descriptor: Log_V2_Log.Method.ConsumeStream.descriptor,
+        serializer: ProtobufSerializer<Log_V2_ConsumeRequest>(),
+        deserializer: PartitionMessage.Deserializer(source: self.source), options: options
+      ) { try await body($0.messages) }
     }
   }
 }

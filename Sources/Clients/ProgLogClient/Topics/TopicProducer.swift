@@ -40,14 +40,26 @@ public final class TopicProducer: Sendable {
   public func send(
     _ record: TopicRecord, to topic: String, partition: Int? = nil
   ) async throws -> TopicAcknowledgement {
-    let choice = try await self.client.choice(of: partition, for: record, in: topic)
-    var chosen = 0
-    let acknowledgement = try await self.sender.send(bytes: record.byteCount) { queue in
-      let added = queue.add(record, to: topic, choice, at: .now)
-      chosen = added.partition
+    try await self.send(prefixOf: [(record, partition)], to: topic)[0]
+  }
+
+  /// The same for several records, as far as the buffer has space. They share batches even without a linger.
+  ///
+  /// - Parameter records: at least one.
+  /// - Returns: a promise for each record that was queued, and at least one.
+  package func send(
+    prefixOf records: ArraySlice<(record: TopicRecord, partition: Int?)>, to topic: String
+  ) async throws -> [TopicAcknowledgement] {
+    let count = records.contains { $0.partition == nil } ? try await self.client.partitionCount(of: topic) : 0
+    var partitions: [Int] = []
+    let acknowledgements = try await self.sender.send(prefixOf: records, bytes: { $0.record.byteCount }) {
+      queue, item, now in
+      let partition = item.partition ?? item.record.key.map { Partitioner.index(of: $0, among: count) }
+      let added = queue.add(item.record, to: topic, partition.map { .partition($0) } ?? .any(of: count), at: now)
+      partitions.append(added.partition)
       return (added.batch, added.index, added.wakes)
     }
-    return TopicAcknowledgement(partition: chosen, acknowledgement: acknowledgement)
+    return zip(partitions, acknowledgements).map { TopicAcknowledgement(partition: $0, acknowledgement: $1) }
   }
 
   /// Sends all records queued so far without waiting for more, and waits until they have been answered, successfully or
@@ -91,16 +103,5 @@ extension ProgLogClient {
     let producer = TopicProducer(client: self, configuration: configuration)
     if !self.spawn({ await producer.run() }) { producer.end() }
     return producer
-  }
-
-  /// Where a record is to go.
-  ///
-  /// - Parameter partition: that the caller chose.
-  fileprivate func choice(
-    of partition: Int?, for record: TopicRecord, in topic: String
-  ) async throws -> TopicQueue.Choice {
-    if let partition { return .partition(partition) }
-    let count = try await self.partitionCount(of: topic)
-    return record.key.map { .partition(Partitioner.index(of: $0, among: count)) } ?? .any(of: count)
   }
 }

@@ -22,10 +22,10 @@ struct TopicQueue: Sendable {
     var isReady = false
   }
 
-  /// The partition that gets a topic's records without a key, and its batch.
+  /// The lane that gets a topic's records without a key, and its batch.
   private struct Turn {
-    var partition: Int
-    var batch: BatchID?
+    let lane: Int
+    let batch: BatchID
   }
 
   /// The batches of a lane have names from `lane << batchBits` on.
@@ -64,26 +64,27 @@ struct TopicQueue: Sendable {
   mutating func add(
     _ record: TopicRecord, to topic: String, _ choice: Choice, at now: Instant
   ) -> (partition: Int, batch: BatchID, index: Int, wakes: Bool) {
-    let partition: Int
-    switch choice {
-    case .partition(let chosen): partition = chosen
-    case .any(let count): partition = self.turn(in: topic, among: count)
-    }
-    let number = self.lane(of: TopicPartition(topic: topic, partition: partition))
+    let number =
+      switch choice {
+      case .partition(let partition): self.lane(of: TopicPartition(topic: topic, partition: partition))
+      case .any(let count): self.laneInTurn(of: topic, among: count)
+      }
     let before = self.lanes[number].queue.bufferedBytes
     let (batch, index, wakes) = self.lanes[number].queue.add(record, at: now)
     self.bufferedBytes += self.lanes[number].queue.bufferedBytes - before
     self.makeReady(number)
-    if case .any = choice { self.turns[topic] = Turn(partition: partition, batch: batch) }
-    return (partition, batch, index, wakes)
+    if case .any = choice { self.turns[topic] = Turn(lane: number, batch: batch) }
+    return (self.lanes[number].place.partition, batch, index, wakes)
   }
 
-  private func turn(in topic: String, among count: Int) -> Int {
-    guard let turn = self.turns[topic] else { return self.firstTurn % count }
-    let open = self.numbers[TopicPartition(topic: topic, partition: turn.partition)].flatMap {
-      self.lanes[$0].queue.openBatch
+  private mutating func laneInTurn(of topic: String, among count: Int) -> Int {
+    var next = self.firstTurn
+    if let turn = self.turns[topic] {
+      let partition = self.lanes[turn.lane].place.partition
+      if self.lanes[turn.lane].queue.openBatch == turn.batch, partition < count { return turn.lane }
+      next = partition + 1
     }
-    return open == turn.batch && turn.partition < count ? turn.partition : (turn.partition + 1) % count
+    return self.lane(of: TopicPartition(topic: topic, partition: next % count))
   }
 
   private mutating func lane(of place: TopicPartition) -> Int {

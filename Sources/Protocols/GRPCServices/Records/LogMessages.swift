@@ -1,3 +1,4 @@
+import Basics
 import Broker
 import LogFormat
 import NIOCore

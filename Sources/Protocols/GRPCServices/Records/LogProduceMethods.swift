@@ -1,4 +1,5 @@
 import Authorization
+import Basics
 import Broker
 import LogFormat
 import NIOCore
