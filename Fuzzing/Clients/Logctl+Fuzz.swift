@@ -48,7 +48,7 @@ extension FuzzTarget {
         return false
       }
       let consumed = ConsumedRecord(topic: "t", partition: 1, offset: 2, record: record)
-      let line = try TopicRecordFormat(format: .json).bytes(of: consumed)
+      let line = TopicRecordFormat(format: .json).bytes(of: consumed)
       try require(line.firstIndex(of: UInt8(ascii: "\n")) == line.count - 1, "a record takes more than one line")
       try require(
         try JSONTopicRecord(line: Array(line.dropLast()), number: 1).record == record, "a record does not read back")

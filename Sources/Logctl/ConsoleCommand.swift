@@ -124,9 +124,9 @@ private struct CommandLineHost: ConsoleHost {
     MirrorStatusCommand.silence(mirror) ?? []
   }
 
-  func jsonLine(of record: ConsumedRecord, key: DecodeResult, value: DecodeResult) throws -> String {
+  func jsonLine(of record: ConsumedRecord, key: DecodeResult, value: DecodeResult) -> String {
     String(
-      decoding: try DecodedRecord(parts: [.key: key, .value: value]).jsonLine(of: JSONTopicRecord(record)),
+      decoding: DecodedRecord(parts: [.key: key, .value: value]).jsonLine(of: JSONTopicRecord(record)),
       as: UTF8.self)
   }
 }

@@ -5,7 +5,9 @@ import Synchronization
 /// A file or standard input, read in pieces.
 final class InputFile: Sendable {
   /// The size of a pipe's buffer on Linux.
-  private static let chunkBytes = 64 * 1024
+  private static let pipeBytes = 64 << 10
+  /// The records of one read are sent together, and this much makes good batches even for a dozen partitions.
+  private static let chunkBytes = 512 << 10
 
   /// A preview keeps a pipe's bytes in memory, and delays a stream that never ends. These limit both.
   private static let previewBytes = 64 << 20
@@ -82,11 +84,13 @@ final class InputFile: Sendable {
   private func readBlocking() throws -> [UInt8]? {
     while true {
       var code: Int32 = 0
-      let chunk = [UInt8](unsafeUninitializedCapacity: Self.chunkBytes) { buffer, count in
+      let chunk = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.chunkBytes) { buffer in
         let result = Glibc.read(self.descriptor, buffer.baseAddress, buffer.count)
         code = result < 0 ? errno : 0
-        count = max(result, 0)
+        return Array(UnsafeBufferPointer(rebasing: buffer[..<max(result, 0)]))
       }
+      // A writer that fills the pipe gets a larger one. If that is refused, the reads just stay smaller.
+      if chunk.count == Self.pipeBytes { Terminal.resizePipe(self.descriptor, to: Self.chunkBytes) }
       if code == 0 { return chunk.isEmpty ? nil : chunk }
       guard code == EINTR else { throw SystemError(action: "cannot read \(self.name)", code: code) }
     }

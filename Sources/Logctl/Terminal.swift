@@ -30,6 +30,12 @@ enum Terminal {
 
   static func isTerminal(_ descriptor: Int32) -> Bool { isatty(descriptor) == 1 }
 
+  /// Linux's `F_SETPIPE_SZ`, which Swift does not import.
+  private static let setPipeSize: Int32 = 1031
+
+  /// The kernel rounds the size up to whole pages. Does nothing if it refuses, or if the descriptor is no pipe.
+  static func resizePipe(_ descriptor: Int32, to bytes: Int) { _ = fcntl(descriptor, self.setPipeSize, Int32(bytes)) }
+
   /// One line on standard error. If it cannot be written there is no other place to tell.
   static func complain(_ message: String) {
     try? self.write(Array("\(ProgramName.current.rawValue): \(message)\n".utf8), to: STDERR_FILENO)
@@ -72,15 +78,17 @@ struct Output {
     self.isImmediate = isLive || Terminal.isTerminal(STDOUT_FILENO)
   }
 
-  mutating func write(_ bytes: [UInt8]) throws {
-    self.pending += bytes
+  mutating func write(_ bytes: [UInt8]) throws { try self.write { $0 += bytes } }
+
+  /// - Parameter append: adds its bytes to those that wait.
+  mutating func write(_ append: (inout [UInt8]) -> Void) throws {
+    append(&self.pending)
     if self.isImmediate || self.pending.count >= Self.flushBytes { try self.flush() }
   }
 
   mutating func flush() throws {
-    let bytes = self.pending
-    self.pending = []
-    try Terminal.write(bytes, to: STDOUT_FILENO)
+    defer { self.pending.removeAll(keepingCapacity: true) }
+    try Terminal.write(self.pending, to: STDOUT_FILENO)
   }
 }
 

@@ -185,7 +185,7 @@ struct ArgumentTests {
     let command = try #require(try await LogctlCommand.asyncParseAsRoot(arguments) as? ProduceCommand)
     #expect(command.topic.topic == "a" && command.topic.partition == 3)
     #expect(
-      try command.topic.record(InputRecord(bytes: [1])).record
+      try RecordParser(command.topic).record(InputRecord(bytes: [1])).record
         == TopicRecord(
           key: Array("k".utf8), value: [1],
           headers: [.init(name: "n", value: Array("v=w".utf8)), .init(name: "m", value: [])]))

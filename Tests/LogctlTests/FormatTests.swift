@@ -4,6 +4,14 @@ import Testing
 
 @testable import Logctl
 
+extension RecordFormat {
+  fileprivate func bytes(of record: Record) -> [UInt8] {
+    var bytes: [UInt8] = []
+    self.append(record, to: &bytes)
+    return bytes
+  }
+}
+
 @Suite("logctl's output")
 struct FormatTests {
   @Test(
@@ -13,18 +21,26 @@ struct FormatTests {
       (.offsetValue, "v", "7\tv\n"), (.json, "a\"b/c\n", #"{"offset":7,"term":2,"value":"a\"b/c\n"}"# + "\n"),
       (.json, "", #"{"offset":7,"term":2,"value":""}"# + "\n"),
     ] as [(RecordFormat, String, String)])
-  func records(format: RecordFormat, value: String, expected: String) throws {
-    let bytes = try format.bytes(of: Record(offset: 7, value: Array(value.utf8), term: 2))
+  func records(format: RecordFormat, value: String, expected: String) {
+    let bytes = format.bytes(of: Record(offset: 7, value: Array(value.utf8), term: 2))
     #expect(String(decoding: bytes, as: UTF8.self) == expected)
   }
 
   @Test("bytes that are not UTF-8 pass unchanged, and are base64 in JSON")
-  func binary() throws {
+  func binary() {
     let record = Record(offset: 0, value: [0xFF, 0x00, 0x0A], term: 1)
-    #expect(try RecordFormat.raw.bytes(of: record) == [0xFF, 0x00, 0x0A])
-    #expect(try RecordFormat.text.bytes(of: record) == [0xFF, 0x00, 0x0A, 0x0A])
-    let json = String(decoding: try RecordFormat.json.bytes(of: record), as: UTF8.self)
+    #expect(RecordFormat.raw.bytes(of: record) == [0xFF, 0x00, 0x0A])
+    #expect(RecordFormat.text.bytes(of: record) == [0xFF, 0x00, 0x0A, 0x0A])
+    let json = String(decoding: RecordFormat.json.bytes(of: record), as: UTF8.self)
     #expect(json == #"{"offset":0,"term":1,"value_base64":"/wAK"}"# + "\n")
+  }
+
+  @Test("each character is spelled as JSONEncoder does")
+  func escapes() throws {
+    let text = String(decoding: 0...0x7F as ClosedRange<UInt8>, as: UTF8.self) + "é\u{85}\u{2028}\u{FEFF}😀"
+    var field: [UInt8] = []
+    field.appendJSONField("value", Array(text.utf8))
+    #expect(try JSONText.line(["value": text]) == Array("{".utf8) + field + Array("}\n".utf8))
   }
 
   @Test("offsets are printed as asked")

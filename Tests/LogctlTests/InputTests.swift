@@ -55,7 +55,7 @@ struct InputTests {
 
   @Test("a file larger than one read gives all its lines")
   func readsLines() async throws {
-    let expected = (0..<40_000).map { Array("line \($0)".utf8) }
+    let expected = (0..<40_000).map { Array("this is line \($0)".utf8) }
     let file = try TemporaryFile(Array(expected.joined(separator: "\n".utf8)))
     let records = try await self.records(.lines(of: InputFile(path: file.path), limit: 100))
     #expect(records == expected)

@@ -53,6 +53,14 @@ struct JSONInputTests {
     }
   }
 
+  @Test("a comma after the last member is forgiven")
+  func trailingComma() throws {
+    let records = try self.split(Array(#"{"value":",","headers":[{"name":"n","value":null,}, ],}"#.utf8), by: 1_000)
+    #expect(
+      try records.map { try JSONTopicRecord(line: $0.bytes, number: 1).record }
+        == [TopicRecord(value: Array(",".utf8), headers: [.init(name: "n", value: nil)])])
+  }
+
   @Test("input without records is no error", arguments: ["", "\n", " \n\n", "[]", "```\n```\n"])
   func empty(text: String) throws {
     for bytes in Self.saved(text) { #expect(try self.split(bytes, by: 1) == []) }
@@ -93,6 +101,7 @@ struct JSONInputTests {
       ("{\"value\":“a”}", "line 1, column 10: '“' is not valid JSON here"),
       ("{}\n{\"value\":\"a}\n{}", "line 2, column 13: a string is still open"),
       ("{\"value\":\"\t\"}", #"line 1, column 11: a string has the control character U+0009: write it as \u0009"#),
+      (#"{"value":"é\"😀\q"}"#, "line 1, column 16: a string has an escape"),
       (#"{"value":None}"#, "line 1, column 10: 'N' is not valid JSON here"),
       (#"{"value":"say "hi""}"#, "line 1, column 16: text follows a string"),
       ("{\"key\":\"k\"\n\"value\":null}", "line 2, column 1: text follows a string"),
@@ -103,8 +112,10 @@ struct JSONInputTests {
     ])
   func mistake(text: String, message: String) {
     for bytes in Self.saved(text) {
-      let error = #expect(throws: InvalidJSONInput.self) { try self.split(bytes, by: 1) }
-      #expect(error?.description.prefix(message.count) == message[...])
+      for size in [1, 1_000] {
+        let error = #expect(throws: InvalidJSONInput.self) { try self.split(bytes, by: size) }
+        #expect(error?.description.prefix(message.count) == message[...])
+      }
     }
   }
 

@@ -29,8 +29,8 @@ struct TopicFormatTests {
           + #""timestamp_milliseconds":1795273445123,"topic":"orders","value":"a\"b/c"}"# + "\n"
       ),
     ] as [(RecordFormat, [TopicPrintOptions.Column], String)])
-  func records(format: RecordFormat, columns: [TopicPrintOptions.Column], expected: String) throws {
-    let bytes = try TopicRecordFormat(format: format, columns: columns).bytes(of: Self.consumed(Self.full))
+  func records(format: RecordFormat, columns: [TopicPrintOptions.Column], expected: String) {
+    let bytes = TopicRecordFormat(format: format, columns: columns).bytes(of: Self.consumed(Self.full))
     #expect(String(decoding: bytes, as: UTF8.self) == expected)
   }
 
@@ -42,7 +42,7 @@ struct TopicFormatTests {
       TopicRecord(value: [1], timestamp: Date(timeIntervalSince1970: -0.001)),
     ])
   func roundTrip(record: TopicRecord) throws {
-    var line = try TopicRecordFormat(format: .json).bytes(of: Self.consumed(record))
+    var line = TopicRecordFormat(format: .json).bytes(of: Self.consumed(record))
     #expect(line.removeLast() == UInt8(ascii: "\n") && !line.contains(UInt8(ascii: "\n")))
     #expect(try JSONTopicRecord(line: line, number: 1).record == record)
   }
@@ -58,6 +58,9 @@ struct TopicFormatTests {
       (#"{"value":"a","headers":[{"name":"n"}]}"#, "it has neither value nor value_base64"),
       (#"{"value":"a","headers":[{"value":"n"}]}"#, "name is missing"), ("[]", "wrong type"),
       (#"{"value":{"id":1}}"#, "it must be a string"), (#"{"value":"a","headers":{}}"#, "headers are written as"),
+      (#"{"value":"a","partition":-1}"#, "partition must be a whole number from 0, without quotes"),
+      (#"{"value":"a","headers":[{"name":1,"value":null}]}"#, "headers.[0].name has the wrong type"),
+      (#"{"value":"a","headers":[{"key":"n"}]}"#, "no field 'key'; known ones are name, value, value_base64"),
       (#"{"value":"a","timestamp_milliseconds":"1"}"#, "must be a whole number"),
       (#"{"value":"a","timestamp_milliseconds":1.5}"#, "must be a whole number"),
     ])
@@ -73,6 +76,13 @@ struct TopicFormatTests {
   func recordOfLog() throws {
     let line = Array(#"{"offset":1,"term":1,"value":"a"}"#.utf8)
     #expect(try JSONTopicRecord(line: line, number: 1).record == TopicRecord(value: [0x61]))
+  }
+
+  @Test("whole numbers may have any spelling, and null is none")
+  func numbers() throws {
+    let line = #"{"value":"a","timestamp_milliseconds":1e3,"partition":2.0,"offset":null,"headers":null}"#
+    let read = try JSONTopicRecord(line: Array(line.utf8), number: 1)
+    #expect(read.record.timestampMilliseconds == 1_000 && read.partition == 2 && read.offset == nil)
   }
 
   @Test("text in another encoding is named as such")
@@ -158,19 +168,19 @@ struct TopicFormatTests {
     arguments: [(":", "k:a:b", "k"), (#"\t"#, "k\t", "k"), ("->", "a-b->c", "a-b"), (":", ":v", "")])
   func keySeparator(separator: String, line: String, key: String) async throws {
     let arguments = ["--topic", "orders", "--key-separator", separator]
-    let record = try await ProduceCommand.asyncParse(arguments).topic.record(InputRecord(bytes: Array(line.utf8)))
-      .record
+    let parser = RecordParser(try await ProduceCommand.asyncParse(arguments).topic)
+    let record = try parser.record(InputRecord(bytes: Array(line.utf8))).record
     #expect(record.key == Array(key.utf8))
     let format = TopicRecordFormat(
       format: .text, columns: try await ConsumeCommand.asyncParse(arguments).printing.columns)
-    #expect(try format.bytes(of: Self.consumed(record)) == Array("\(line)\n".utf8))
+    #expect(format.bytes(of: Self.consumed(record)) == Array("\(line)\n".utf8))
   }
 
   @Test("a line without the separator is named by its number")
   func missingSeparator() async throws {
     let options = try await ProduceCommand.asyncParse(["--topic", "orders", "--key-separator", ":"]).topic
     let error = await #expect(throws: KeySeparator.Missing.self) {
-      for try await input in RecordInput.values(["a:1", "b:2", "c"]) { _ = try options.record(input) }
+      for try await input in RecordInput.values(["a:1", "b:2", "c"]) { _ = try RecordParser(options).record(input) }
     }
     #expect(error?.description.hasPrefix("line 3 has no ':'") == true)
   }

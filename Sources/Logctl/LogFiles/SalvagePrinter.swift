@@ -52,7 +52,7 @@ struct SalvagePrinter {
         line.topic = name
         line.partition = batch.place?.partition
         line.offset = batch.hasVerifiedOffset ? offset.rawValue : nil
-        try output.write(try (decoder?.decode(record) ?? DecodedRecord()).jsonLine(of: line))
+        try output.write((decoder?.decode(record) ?? DecodedRecord()).jsonLine(of: line))
       }
     }
     try output.flush()

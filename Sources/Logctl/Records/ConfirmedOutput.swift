@@ -4,8 +4,6 @@ import Glibc
 ///
 /// A pipe accepts 64 KiB that its reader may never read, as with `| head -1`.
 struct ConfirmedOutput {
-  /// Linux's `F_SETPIPE_SZ`, which Swift does not import.
-  private static let setPipeSize: Int32 = 1031
   /// A wait blocks one of the threads that run tasks, so it is short.
   private static let pollMilliseconds: Int32 = 10
 
@@ -15,7 +13,7 @@ struct ConfirmedOutput {
     var status = stat()
     self.isPipe = fstat(STDOUT_FILENO, &status) == 0 && status.st_mode & S_IFMT == S_IFIFO && Terminal.capture == nil
     // No event says that a pipe is empty, but one of a single page has room only then.
-    if self.isPipe { _ = fcntl(STDOUT_FILENO, Self.setPipeSize, 1) }
+    if self.isPipe { Terminal.resizePipe(STDOUT_FILENO, to: 1) }
   }
 
   /// - Throws: ``OutputClosed``, ``SystemError`` or `CancellationError`.

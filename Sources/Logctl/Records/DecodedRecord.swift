@@ -23,7 +23,7 @@ struct DecodedRecord {
     if case .decoded(let value)? = self.parts[part] { Array(value.json.text.utf8) } else { nil }
   }
 
-  func jsonLine(of record: JSONTopicRecord) throws -> [UInt8] {
+  func jsonLine(of record: JSONTopicRecord) -> [UInt8] {
     var added = ""
     for part in RecordPart.allCases {
       func add(_ field: Field, _ value: ExactJSON?) {
@@ -38,9 +38,8 @@ struct DecodedRecord {
       case .plain?, nil: break
       }
     }
-    // JSONEncoder would round the numbers and reorder the fields.
-    var line = try JSONText.line(record)
-    line.insert(contentsOf: added.utf8, at: line.count - "}\n".utf8.count)
+    var line: [UInt8] = []
+    record.append(to: &line, adding: added)
     return line
   }
 }

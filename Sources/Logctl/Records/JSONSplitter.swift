@@ -48,12 +48,46 @@ struct JSONSplitter {
     var text: [UInt8] = []
     var failure: TextTranscoder.Failure?
     do { try self.transcoder.transcode(chunk, into: &text) } catch { failure = error }
-    for byte in text { try self.read(byte, into: &records) }
+    var position = 0
+    while position < text.count {
+      try self.read(text[position], into: &records)
+      position += 1
+      if case .string = self.state { position = self.keepPlainText(of: text, from: position) }
+    }
     if let failure {
       self.place.column += 1
       throw self.error(.encoding(failure))
     }
     if chunk == nil { try self.finish() }
+  }
+
+  /// Takes the bytes of a string in one piece, up to the first that may end it or be a mistake. Most of the input is such text.
+  ///
+  /// - Returns: the position of that byte.
+  private mutating func keepPlainText(of text: [UInt8], from start: Int) -> Int {
+    let end = start + min(text.count - start, self.limit - self.record.bytes.count)
+    var position = start
+    var continuations = 0
+    while position < end {
+      let byte = text[position]
+      if byte < UInt8(ascii: " ") || byte == UInt8(ascii: "\"") { break }
+      if byte == UInt8(ascii: "\\") {
+        guard position + 1 < end, Self.canBeEscaped(text[position + 1]) else { break }
+        position += 1
+      }
+      continuations &+= UTF8.isContinuation(byte) ? 1 : 0
+      position += 1
+    }
+    self.record.bytes += text[start..<position]
+    self.place.column += position - start - continuations
+    return position
+  }
+
+  private static func canBeEscaped(_ byte: UInt8) -> Bool {
+    switch Unicode.Scalar(byte) {
+    case "\"", "\\", "/", "b", "f", "n", "r", "t", "u": true
+    default: false
+    }
   }
 
   private func finish() throws(InvalidJSONInput) {
@@ -117,7 +151,9 @@ struct JSONSplitter {
   private mutating func readBetweenRecords(_ scalar: Unicode.Scalar) throws(InvalidJSONInput) {
     switch scalar {
     case "{":
-      self.record = InputRecord(bytes: [UInt8(ascii: "{")], place: self.place)
+      self.record.bytes.removeAll(keepingCapacity: true)
+      self.record.bytes.append(UInt8(ascii: "{"))
+      self.record.place = self.place
       (self.state, self.depth, self.previous) = (.record, 1, scalar)
     case "[":
       guard self.arrayStart == nil else { throw self.error(.nestedArray) }
@@ -135,7 +171,12 @@ struct JSONSplitter {
   ) throws(InvalidJSONInput) {
     if Self.isBlank(scalar) { return try self.keep(UInt8(ascii: " ")) }
     switch scalar {
-    case "}", "]": self.depth -= 1
+    case "}", "]":
+      self.depth -= 1
+      // A comma after the last member is forgiven, as it is between records.
+      if self.previous == ",", let comma = self.record.bytes.lastIndex(of: UInt8(ascii: ",")) {
+        self.record.bytes[comma] = UInt8(ascii: " ")
+      }
     case ":", ",": break
     case "#", "/": throw self.error(.unexpected(scalar))
     case "{":
@@ -155,8 +196,9 @@ struct JSONSplitter {
     self.previous = scalar
     try self.keep(UInt8(ascii: scalar))
     guard self.depth == 0 else { return }
-    records.append(self.record)
-    (self.state, self.record) = (.betweenRecords, InputRecord(bytes: []))
+    // A copy of the right size, so that the next record finds the buffer grown.
+    records.append(InputRecord(bytes: self.record.bytes.withUnsafeBytes { Array($0) }, place: self.record.place))
+    self.state = .betweenRecords
   }
 
   private mutating func readInString(_ byte: UInt8) throws(InvalidJSONInput) {
@@ -164,7 +206,7 @@ struct JSONSplitter {
     case (_, "\n"), (_, "\r"): throw self.error(.unclosedString)
     case (_, let scalar) where scalar < " ": throw self.error(.controlInString(scalar))
     case (.escape, _):
-      guard #""\/bfnrtu"#.utf8.contains(byte) else { throw self.error(.unknownEscape) }
+      guard Self.canBeEscaped(byte) else { throw self.error(.unknownEscape) }
       self.state = .string
     case (_, "\\"): self.state = .escape
     case (_, "\""): self.state = .record

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Basics
 
 /// The separator between the key and the value in a line.
 struct KeySeparator: Equatable, Sendable {
@@ -30,9 +31,8 @@ struct KeySeparator: Equatable, Sendable {
 
   /// At the first separator, so a value may have more of them.
   func split(_ line: [UInt8], number: Int) throws(Missing) -> (key: [UInt8], value: [UInt8]) {
-    guard let start = line.indices.first(where: { line[$0...].starts(with: self.bytes) }) else {
-      throw Missing(separator: self.argument, line: number)
-    }
-    return (Array(line[..<start]), Array(line[(start + self.bytes.count)...]))
+    let found = line.withUnsafeBytes { line in self.bytes.withUnsafeBytes { line.range(ofBytes: $0) } }
+    guard let found else { throw Missing(separator: self.argument, line: number) }
+    return (Array(line[..<found.lowerBound]), Array(line[found.upperBound...]))
   }
 }

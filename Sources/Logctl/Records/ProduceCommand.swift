@@ -13,9 +13,9 @@ struct ProduceCommand: AsyncParsableCommand {
       Each value is a record. Without a value, or with -, each line of standard input is one, without its newline. An \
       offset is printed once its record is durable, and stays valid if a later record fails.
 
-      Records that arrive while others are in flight are sent as one batch, up to --max-batch-bytes. Nothing waits for \
-      a batch to fill: a single line is sent immediately. Records are numbered: if an answer is lost, the record is \
-      sent again, to the next leader if necessary, and is appended only once.
+      Records that arrive together, or while others are in flight, are sent as one batch, up to --max-batch-bytes. \
+      Nothing waits for a batch to fill: a single line is sent immediately. Records are numbered: if an answer is \
+      lost, the record is sent again, to the next leader if necessary, and is appended only once.
 
       Examples:
         logctl produce "Let's Go #1" "Let's Go #2"
@@ -83,7 +83,7 @@ struct ProduceCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp("Maximum size of the values in a batch; 1 sends each record separately.", valueName: "bytes"))
-  var maxBatchBytes = 16 << 10  // Kafka's default; larger ones gain little.
+  var maxBatchBytes = ProducerConfiguration().batchBytes
 
   @OptionGroup(title: "Topic Options") var topic: TopicProduceOptions
   @OptionGroup var schemas: SchemaOptions
@@ -128,7 +128,7 @@ struct ProduceCommand: AsyncParsableCommand {
       defer { progress.finish() }
       let sent = BoundedChannel<SentRecord>(limit: Self.unprintedBytes)
       // Unstructured: a read that waits for a person's typing cannot be cancelled, and must not hold a failure up.
-      let reader = Task { [sender] in await Self.read(input, self.sending(client, sender), sent, progress) }
+      let reader = Task { [sender] in await Self.read(input, self.sending(client, sender, into: sent), sent, progress) }
       defer { reader.cancel() }
       try await self.printOffsets(sent, progress)
     }
@@ -165,14 +165,8 @@ struct ProduceCommand: AsyncParsableCommand {
     return configuration
   }
 
-  /// A record that is on its way, and the partition of a topic that it goes to.
-  private struct SentRecord: Sendable {
-    let acknowledgement: Acknowledgement
-    var partition: Int?
-  }
-
-  /// Sends what was read. `isNew` says that it has arrived later than the record before it.
-  private typealias Send = (InputRecord, _ isNew: Bool) async throws -> [SentRecord]
+  /// Sends records that were read together.
+  private typealias Send = (ArraySlice<InputRecord>) async throws -> Void
 
   /// nil for the log.
   private func makeEncoder(_ client: ProgLogClient) async throws -> RecordEncoder? {
@@ -186,15 +180,15 @@ struct ProduceCommand: AsyncParsableCommand {
   }
 
   /// - Parameter sender: nil for the log.
-  private func sending(_ client: ProgLogClient, _ sender: TopicSender?) -> Send {
-    guard var sender else {
-      let producer = client.makeProducer(self.producerConfiguration)
-      return { input, _ in [SentRecord(acknowledgement: try await producer.send(input.bytes))] }
-    }
-    return { input, isNew in
-      if isNew { sender.isLocatorBehind = true }
-      return try await sender.send(input).map {
-        SentRecord(acknowledgement: $0.acknowledgement, partition: $0.partition)
+  private func sending(_ client: ProgLogClient, _ sender: TopicSender?, into sent: BoundedChannel<SentRecord>) -> Send {
+    if var sender { return { try await sender.send($0, into: sent) } }
+    let producer = client.makeProducer(self.producerConfiguration)
+    return { inputs in
+      var values = inputs.map(\.bytes)[...]
+      while !values.isEmpty {
+        let promises = try await producer.send(prefixOf: values)
+        values.removeFirst(promises.count)
+        try await sent.send(promises.map { SentRecord(acknowledgement: $0) })
       }
     }
   }
@@ -203,14 +197,10 @@ struct ProduceCommand: AsyncParsableCommand {
     _ input: RecordInput, _ send: Send, _ sent: BoundedChannel<SentRecord>, _ progress: ProduceProgress
   ) async {
     do {
-      var records = input.makeAsyncIterator()
-      var isNew = true
-      while let record = try await records.next() {
-        progress.sending(bytes: record.bytes.count)
-        for record in try await send(record, isNew) {
-          try await sent.send(record, bytes: MemoryLayout<SentRecord>.size)
-        }
-        isNew = !records.hasReadAhead
+      var input = input.makeAsyncIterator()
+      while let records = try await input.nextRecords() {
+        progress.sending(bytes: records.reduce(0) { $0 + $1.bytes.count })
+        try await send(records)
       }
       sent.finish(.success(()))
     } catch {
@@ -219,6 +209,7 @@ struct ProduceCommand: AsyncParsableCommand {
   }
 
   private func printOffsets(_ sent: BoundedChannel<SentRecord>, _ progress: ProduceProgress) async throws {
+    let format = self.format
     var hasReader = !self.quiet
     while let records = try await sent.receive() {
       var lines = ""
@@ -232,19 +223,17 @@ struct ProduceCommand: AsyncParsableCommand {
           hasReader = false
         }
       }
-      for (place, record) in records.enumerated() {
-        let acknowledgement = record.acknowledgement
-        // Not gathered beyond a batch: an offset that is not printed when this process is killed is a record with an unknown outcome.
-        if place > 0, !acknowledgement.isOfSameBatch(as: records[place - 1].acknowledgement) { try flush() }
+      for record in records {
         let offset: UInt64
-        do {
-          offset = try await acknowledgement.offset
-        } catch {
+        if let known = record.acknowledgement.knownOffset {
+          offset = known
+        } else {
+          // Nothing is held back during a wait: an offset that is not printed when this process is killed is a record with an unknown outcome.
           try flush()
-          throw error
+          offset = try await record.acknowledgement.offset
         }
         progress.acknowledged(records: 1)
-        if hasReader { lines += self.format.line(offset: offset, partition: record.partition) }
+        if hasReader { lines += format.line(offset: offset, partition: record.partition) }
       }
       try flush()
     }

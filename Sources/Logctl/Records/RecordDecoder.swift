@@ -47,7 +47,8 @@ struct RecordDecoder: Sendable {
   func applies(to record: ConsumedRecord) -> Bool {
     self.decoders.contains { part, decoder in
       guard case .registry = decoder else { return true }
-      return (part == .key ? record.key : record.value)?.first == 0 || part.schemaHeader(of: record.record) != nil
+      let bytes = if case .key = part { record.record.key } else { record.record.value }
+      return bytes?.first == 0 || part.schemaHeader(of: record.record) != nil
     }
   }
 

@@ -30,7 +30,7 @@ struct RecordEncoder: Sendable {
   private static let maximumCachedEncoders = 256
 
   let topic: String
-  private let options: TopicProduceOptions
+  private let parser: RecordParser
   private let schemas: SchemaOptions
   private let openRegistry: @Sendable () throws -> SchemaRegistry
   private var openedRegistry: SchemaRegistry?
@@ -45,7 +45,7 @@ struct RecordEncoder: Sendable {
     _ connection: ConnectionOptions, _ client: ProgLogClient
   ) async throws {
     self.topic = topic
-    self.options = options
+    self.parser = RecordParser(options)
     self.schemas = schemas
     self.openRegistry = { try schemas.registry.open(connection, client) }
     for part in RecordPart.allCases {
@@ -94,12 +94,12 @@ struct RecordEncoder: Sendable {
   /// nil for a blank line between JSON values.
   mutating func record(_ input: InputRecord) async throws -> JSONTopicRecord? {
     if self.skipsBlankLines, input.bytes.allSatisfy(" \t\r".utf8.contains) { return nil }
-    if self.sources.isEmpty, let line = try? self.options.record(input) {
+    if self.sources.isEmpty, let line = try? self.parser.record(input) {
       try await self.refuseUndecoded(line, beside: .null, at: input)
       return line
     }
     let object = try self.object(in: input)
-    var line = try self.options.record(Self.withoutDecodedFields(input, object))
+    var line = try self.parser.record(Self.withoutDecodedFields(input, object))
     try await self.refuseUndecoded(line, beside: object, at: input)
     for part in RecordPart.allCases {
       do {
@@ -117,9 +117,9 @@ struct RecordEncoder: Sendable {
   private mutating func refuseUndecoded(
     _ line: JSONTopicRecord, beside object: ExactJSON, at input: InputRecord
   ) async throws {
-    guard line.offset != nil else { return }
+    // Confluent's wire format begins with a zero.
+    guard line.offset != nil, line.record.key?.first == 0 || line.record.value?.first == 0 else { return }
     for part in RecordPart.allCases where self.sources[part] == nil && self.schemas[part].encoding == nil {
-      // Confluent's wire format begins with a zero.
       guard let bytes = line.record[keyPath: part.bytes], bytes.first == 0,
         object[DecodedRecord.Field.json.name(part)] == nil,
         case .decoded = await PayloadDecoder.registry(try self.registry()).decode(
@@ -133,7 +133,7 @@ struct RecordEncoder: Sendable {
 
   /// The record with `--input json`, and otherwise null.
   private func object(in input: InputRecord) throws -> ExactJSON {
-    guard self.options.input == .json else { return .null }
+    guard self.parser.input == .json else { return .null }
     do { return try ExactJSON(parsing: input.bytes) } catch {
       // Without schemas, the plain reader has the better advice.
       if self.sources.isEmpty { return .null }

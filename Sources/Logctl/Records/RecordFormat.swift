@@ -13,36 +13,25 @@ enum RecordFormat: String, CaseIterable, ExpressibleByArgument {
   /// Whether it promises the stored bytes, so that nothing is decoded.
   var isExact: Bool { self == .raw || self == .base64 }
 
-  func bytes(of record: Record) throws -> [UInt8] {
-    let lineEnd = [UInt8(ascii: "\n")]
+  func append(_ record: Record, to output: inout [UInt8]) {
+    guard self == .json else { return self.append(value: record.value, offset: record.offset, to: &output) }
+    output += "{".utf8
+    output.appendJSONField("offset", number: record.offset)
+    output.appendJSONField("term", number: record.term)
+    output.appendJSONField("value", record.value)
+    output += "}\n".utf8
+  }
+
+  /// For all formats but JSON, which has more than these.
+  func append(value: [UInt8], offset: UInt64, to output: inout [UInt8]) {
     switch self {
-    case .text: return record.value + lineEnd
-    case .raw: return record.value
-    case .base64: return Array(Data(record.value).base64EncodedString().utf8) + lineEnd
-    case .offsetValue: return Array("\(record.offset)\t".utf8) + record.value + lineEnd
-    case .json: return try JSONText.line(JSONRecord(record))
+    case .raw: return output += value
+    case .text, .json: output += value
+    case .base64: output += Data(value).base64EncodedString().utf8
+    case .offsetValue:
+      output += "\(offset)\t".utf8
+      output += value
     }
-  }
-}
-
-/// A record's JSON. Exactly one of the values is there.
-private struct JSONRecord: Encodable {
-  let offset: UInt64
-  let term: UInt64
-  let value: String?
-  let valueBase64: String?
-
-  private enum CodingKeys: String, CodingKey {
-    case offset
-    case term
-    case value
-    case valueBase64 = "value_base64"
-  }
-
-  init(_ record: Record) {
-    self.offset = record.offset
-    self.term = record.term
-    self.value = String(validating: record.value, as: UTF8.self)
-    self.valueBase64 = self.value == nil ? Data(record.value).base64EncodedString() : nil
+    output.append(UInt8(ascii: "\n"))
   }
 }

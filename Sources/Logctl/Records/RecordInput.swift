@@ -63,13 +63,16 @@ enum RecordInput: AsyncSequence, Sendable {
       self.objects = JSONSplitter(limit: limit)
     }
 
-    /// Whether the next record arrived together with the last one.
-    var hasReadAhead: Bool { !self.ready.isEmpty }
-
     mutating func next() async throws -> InputRecord? {
       try await self.fill()
-      if self.ready.isEmpty, let failure = self.failure.take() { throw failure }
       return self.ready.popFirst()
+    }
+
+    /// All records that have arrived, and at least one; `nil` at the end.
+    mutating func nextRecords() async throws -> ArraySlice<InputRecord>? {
+      try await self.fill()
+      defer { self.ready = [] }
+      return self.ready.isEmpty ? nil : self.ready
     }
 
     private mutating func fill() async throws {
@@ -98,6 +101,7 @@ enum RecordInput: AsyncSequence, Sendable {
         case .json(let file, _): self.splitJSON([try await file.read()])
         }
       }
+      if self.ready.isEmpty, let failure = self.failure.take() { throw failure }
     }
 
     private mutating func numbered(_ lines: [[UInt8]]) -> ArraySlice<InputRecord> {

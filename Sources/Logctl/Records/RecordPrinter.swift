@@ -22,7 +22,7 @@ struct RecordPrinter: Sendable {
   func print(_ range: ReadRange, _ client: ProgLogClient) async throws {
     guard let topic = self.source.topic else {
       return try await self.print(range.records(client).batches, isLive: range.follow) { batch, output in
-        for record in batch { try output.write(self.format.format.bytes(of: record)) }
+        for record in batch { try output.write { self.format.format.append(record, to: &$0) } }
       }
     }
     let records = try await range.records(of: topic, partition: self.source.partition, client)
@@ -30,7 +30,7 @@ struct RecordPrinter: Sendable {
     try await self.print(records.batches, isLive: range.follow) { batch, output in
       for record in batch {
         let decoded = decoder?.applies(to: record) == true ? try await decoder?.decode(record) : nil
-        try output.write(self.format.bytes(of: record, decoded: decoded))
+        try output.write { self.format.append(record, decoded: decoded, to: &$0) }
       }
     }
     // The decoder has given the reasons.

@@ -156,26 +156,4 @@ struct TopicProduceOptions: ParsableArguments {
     if self.key != nil { throw ValidationError("give --key or --key-separator, not both") }
     if self.input == .json { throw ValidationError("--key-separator is for --input text; in JSON, records have a key") }
   }
-
-  private func value(_ bytes: [UInt8]) -> [UInt8]? { self.tombstone && bytes.isEmpty ? nil : bytes }
-
-  /// - Throws: ``InvalidRecordLine`` or ``KeySeparator/Missing``.
-  func record(_ input: InputRecord) throws -> JSONTopicRecord {
-    switch (self.input, self.keySeparator) {
-    case (.text, nil):
-      let key = self.key.map { Array($0.utf8) }
-      return JSONTopicRecord(TopicRecord(key: key, value: self.value(input.bytes), headers: self.headers))
-    case (.text, let separator?):
-      let (key, value) = try separator.split(input.bytes, number: input.place.line)
-      // As for kcat, -Z also makes an empty key null.
-      return JSONTopicRecord(TopicRecord(key: self.value(key), value: self.value(value), headers: self.headers))
-    case (.json, _):
-      do throws(InvalidRecordLine) {
-        return try JSONTopicRecord(line: input.bytes, number: input.place.line)
-      } catch var error {
-        error.column = input.place.column
-        throw error
-      }
-    }
-  }
 }

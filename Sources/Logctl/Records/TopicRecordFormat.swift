@@ -7,35 +7,40 @@ struct TopicRecordFormat: Sendable {
   /// In front of the value, for text.
   var columns: [TopicPrintOptions.Column] = []
 
-  func bytes(of record: ConsumedRecord, decoded: DecodedRecord? = nil) throws -> [UInt8] {
-    var value: [UInt8] { decoded?.text(of: .value) ?? record.value ?? [] }
-    let lineEnd = [UInt8(ascii: "\n")]
-    return switch self.format {
-    case .text: self.columns.flatMap { Self.text($0, of: record, decoded) + Self.ending(of: $0) } + value + lineEnd
-    case .raw: value
-    case .base64: Array(Data(value).base64EncodedString().utf8) + lineEnd
-    case .offsetValue: Array("\(record.offset)\t".utf8) + value + lineEnd
-    case .json: try decoded?.jsonLine(of: JSONTopicRecord(record)) ?? JSONText.line(JSONTopicRecord(record))
-    }
+  func bytes(of record: ConsumedRecord, decoded: DecodedRecord? = nil) -> [UInt8] {
+    var bytes: [UInt8] = []
+    self.append(record, decoded: decoded, to: &bytes)
+    return bytes
   }
 
-  private static func text(
-    _ column: TopicPrintOptions.Column, of record: ConsumedRecord, _ decoded: DecodedRecord?
-  ) -> [UInt8] {
+  func append(_ record: ConsumedRecord, decoded: DecodedRecord?, to output: inout [UInt8]) {
+    if case .json = self.format {
+      guard let decoded else { return JSONTopicRecord(record).append(to: &output) }
+      return output += decoded.jsonLine(of: JSONTopicRecord(record))
+    }
+    for column in self.columns {
+      Self.append(column, of: record, decoded, to: &output)
+      if case .keyBefore(let separator) = column {
+        output += separator.bytes
+      } else {
+        output.append(UInt8(ascii: "\t"))
+      }
+    }
+    let value = decoded?.text(of: .value) ?? record.record.value ?? []
+    self.format.append(value: value, offset: record.offset, to: &output)
+  }
+
+  private static func append(
+    _ column: TopicPrintOptions.Column, of record: ConsumedRecord, _ decoded: DecodedRecord?, to output: inout [UInt8]
+  ) {
     switch column {
-    case .partition: Array("\(record.partition)".utf8)
-    case .offset: Array("\(record.offset)".utf8)
-    case .timestamp: Array((record.record.timestampMilliseconds.map(self.time) ?? "").utf8)
+    case .partition: output += String(record.partition).utf8
+    case .offset: output += String(record.offset).utf8
+    case .timestamp: output += (record.record.timestampMilliseconds.map(self.time) ?? "").utf8
     case .headers:
-      Array(
-        record.headers.map { header in Array("\(header.name)=".utf8) + (header.value ?? []) }
-          .joined(separator: [UInt8(ascii: ",")]))
-    case .key, .keyBefore: decoded?.text(of: .key) ?? record.key ?? []
+      output += record.headers.map { Array("\($0.name)=".utf8) + ($0.value ?? []) }.joined(separator: ",".utf8)
+    case .key, .keyBefore: output += decoded?.text(of: .key) ?? record.record.key ?? []
     }
-  }
-
-  private static func ending(of column: TopicPrintOptions.Column) -> [UInt8] {
-    if case .keyBefore(let separator) = column { separator.bytes } else { [UInt8(ascii: "\t")] }
   }
 
   /// RFC 3339 with milliseconds, in UTC.

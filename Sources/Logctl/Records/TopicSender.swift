@@ -7,7 +7,8 @@ struct TopicSender: Sendable {
   private static let defaultRecordBytes = 1 << 20
 
   private let topic: String
-  private let options: TopicProduceOptions
+  /// That of `--partition`.
+  private let partition: Int?
   private let client: ProgLogClient
   private let producer: TopicProducer
   private var encoder: RecordEncoder
@@ -16,14 +17,18 @@ struct TopicSender: Sendable {
   private var source: String?
   private var hasAnnouncedSearch = false
   /// Set when more input arrives, because its tombstones may be meant for records that the locator has not seen.
-  var isLocatorBehind = true
+  private var isLocatorBehind = true
+  /// The topic has at least this many.
+  private var knownPartitions = 0
+  /// The records of the present input that the producer does not have yet.
+  private var unsent: ArraySlice<(record: TopicRecord, partition: Int?)> = []
 
   init(
     _ options: TopicProduceOptions, _ encoder: RecordEncoder, _ client: ProgLogClient,
     _ configuration: ProducerConfiguration
   ) {
     self.topic = encoder.topic
-    self.options = options
+    self.partition = options.partition.map { Int($0) }
     self.client = client
     self.producer = client.makeTopicProducer(configuration)
     self.encoder = encoder
@@ -44,7 +49,7 @@ struct TopicSender: Sendable {
     while let input = next {
       if let line = try await self.line(input) {
         let record = line.record
-        if self.options.partition == nil, let partition = line.partition { hashing.note(record.key, in: partition) }
+        if self.partition == nil, let partition = line.partition { hashing.note(record.key, in: partition) }
         if record.key == nil, let target, target.cleanup.policy != .delete {
           throw CommandFailure(
             "line \(input.place.line) has no key, but topic \(self.topic) is compacted: choose another topic")
@@ -78,21 +83,40 @@ struct TopicSender: Sendable {
     return true
   }
 
-  /// - Returns: one promise for each partition that the record goes to.
-  mutating func send(_ input: InputRecord) async throws -> [TopicAcknowledgement] {
-    guard let line = try await self.line(input) else { return [] }
-    var partitions = [self.options.partition.map { Int($0) } ?? line.partition]
-    if partitions[0] == nil, line.record.value == nil, let key = line.record.key {
+  /// Sends records that were read together. If one is invalid, those before it are still sent.
+  ///
+  /// - Parameter sent: gets one promise for each partition that a record goes to.
+  mutating func send(_ inputs: ArraySlice<InputRecord>, into sent: BoundedChannel<SentRecord>) async throws {
+    self.isLocatorBehind = true
+    self.unsent.reserveCapacity(inputs.count)
+    for input in inputs {
+      let next: JSONTopicRecord?
+      do { next = try await self.line(input) } catch {
+        try await self.sendUnsent(into: sent)
+        throw error
+      }
+      guard let line = next else { continue }
+      let partition = self.partition ?? line.partition
+      guard partition == nil, line.record.value == nil, let key = line.record.key else {
+        self.unsent.append((line.record, partition))
+        continue
+      }
+      // The locator must know where the records before a tombstone have gone.
+      try await self.sendUnsent(into: sent)
       if self.isLocatorBehind { try await self.catchUp(before: line.record) }
-      partitions = self.locator.partitions(of: key)
+      for partition in self.locator.partitions(of: key) { self.unsent.append((line.record, partition)) }
     }
-    var promises: [TopicAcknowledgement] = []
-    for partition in partitions {
-      let promise = try await self.producer.send(line.record, to: self.topic, partition: partition)
-      self.locator.note(line.record.key, in: promise.partition)
-      promises.append(promise)
+    try await self.sendUnsent(into: sent)
+  }
+
+  private mutating func sendUnsent(into sent: BoundedChannel<SentRecord>) async throws {
+    while !self.unsent.isEmpty {
+      let promises = try await self.producer.send(prefixOf: self.unsent, to: self.topic)
+      for (item, promise) in zip(self.unsent, promises) { self.locator.note(item.record.key, in: promise.partition) }
+      self.unsent.removeFirst(promises.count)
+      try await sent.send(promises.map { SentRecord(acknowledgement: $0.acknowledgement, partition: $0.partition) })
     }
-    return promises
+    self.unsent = []
   }
 
   private mutating func catchUp(before tombstone: TopicRecord) async throws {
@@ -114,7 +138,7 @@ struct TopicSender: Sendable {
         "line \(input.place.line) is from topic \(other), and earlier lines are from \(source): give one topic at a "
           + "time, or remove the field 'topic'")
     }
-    guard self.options.partition == nil, let partition = line.partition else { return line }
+    guard self.partition == nil, let partition = line.partition, partition >= self.knownPartitions else { return line }
     let count = try await self.client.partitionCount(of: self.topic)
     guard partition < count else {
       throw CommandFailure(
@@ -122,6 +146,7 @@ struct TopicSender: Sendable {
           + "\(count.counting("partition")): add partitions with 'logctl topics alter', or remove the field 'partition' "
           + "to place records by their keys")
     }
+    self.knownPartitions = count
     return line
   }
 }

@@ -17,8 +17,6 @@ private struct JSONParser {
   var position = 0
   var budget = Budget()
 
-  private static let escapes = Dictionary(uniqueKeysWithValues: zip(#""\/bfnrt"#.utf8, "\"\\/\u{8}\u{C}\n\r\t".utf8))
-
   /// Zero, which JSON has nowhere, stands for the end.
   private var next: UInt8 { position < bytes.count ? bytes[position] : 0 }
 
@@ -70,13 +68,21 @@ private struct JSONParser {
   }
 
   private mutating func restOfString() throws -> String {
-    var text: [UInt8] = []
+    let start = position
+    var end = start
+    while end < bytes.count, bytes[end] >= 0x20, bytes[end] != UInt8(ascii: "\""), bytes[end] != UInt8(ascii: "\\") {
+      end += 1
+    }
+    position = end
+    // Most strings have no escape, and need no buffer.
+    if take("\"") { return try string(bytes[start..<end]) }
+    var text = Array(bytes[start..<end])
     while !take("\"") {
       guard next >= 0x20 else { throw expected("a closing quote") }
       if !take("\\") {
         text.append(next)
         position += 1
-      } else if let byte = Self.escapes[next] {
+      } else if let byte = Self.byte(escapedAs: next) {
         text.append(byte)
         position += 1
       } else {
@@ -86,8 +92,26 @@ private struct JSONParser {
         text += character.utf8
       }
     }
-    guard let string = String(validating: text, as: UTF8.self) else { throw expected("UTF-8") }
+    return try string(text[...])
+  }
+
+  private func string(_ text: ArraySlice<UInt8>) throws -> String {
+    guard let string = text.withUnsafeBufferPointer({ String(validating: $0, as: UTF8.self) }) else {
+      throw expected("UTF-8")
+    }
     return string
+  }
+
+  private static func byte(escapedAs letter: UInt8) -> UInt8? {
+    switch Unicode.Scalar(letter) {
+    case "\"", "\\", "/": letter
+    case "b": 0x08
+    case "f": 0x0C
+    case "n": UInt8(ascii: "\n")
+    case "r": UInt8(ascii: "\r")
+    case "t": UInt8(ascii: "\t")
+    default: nil
+    }
   }
 
   private mutating func codeUnit() throws -> UInt16 {
