@@ -18,14 +18,19 @@ enum ComparisonScript {
   }
 
   static func run(_ script: String, in environment: BenchmarkEnvironment) async throws -> [Measurement] {
+    try await output(of: script, in: environment).split(separator: "\n").map {
+      try JSONDecoder().decode(Row.self, from: Data($0.utf8)).measurement
+    }
+  }
+
+  /// Runs a script and returns what it has printed, in whatever format.
+  static func output(of script: String, in environment: BenchmarkEnvironment) async throws -> String {
     let result = try await TestSupport.run(
       ".venv/bin/python", ["-B", "Benchmarks/Python/\(script)", environment.directory],
       environment: [
         "PYTHONPATH": "Tests/ClusterTests/Python", "LOGD": Products.path("logd"), "LOGCTL": Products.path("logctl"),
       ], within: .seconds(3 * 3600))
-    guard result.status == 0 else { throw NeverHappened(description: "\(script): \(result.errors)") }
-    return try result.output.split(separator: "\n").map {
-      try JSONDecoder().decode(Row.self, from: Data($0.utf8)).measurement
-    }
+    guard result.status == 0 else { throw NeverHappened(description: "\(script): \(result.errors)\(result.output)") }
+    return result.output
   }
 }

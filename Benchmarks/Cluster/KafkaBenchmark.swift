@@ -1,14 +1,10 @@
-import Foundation
-
-/// Three nodes beside three brokers of Apache Kafka, under Kafka's own tools and librdkafka. Needs KAFKA_HOME; beside_kafka.py has the loads.
+/// The servers' processor time, beside Apache Kafka if KAFKA_HOME is set. beside_kafka.py has the loads.
 struct KafkaBenchmark: Benchmark {
   static let name = "kafka"
 
+  /// The script's table has more columns than ``ResultTable``, so it is printed as it is.
   func run(_ environment: BenchmarkEnvironment) async throws -> [Measurement] {
-    guard ProcessInfo.processInfo.environment["KAFKA_HOME"]?.isEmpty == false else {
-      print("skipped: set KAFKA_HOME to an Apache Kafka 4.3")
-      return []
-    }
-    return try await ComparisonScript.run("beside_kafka.py", in: environment)
+    print(try await ComparisonScript.output(of: "beside_kafka.py", in: environment))
+    return []
   }
 }

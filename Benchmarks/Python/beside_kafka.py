@@ -1,217 +1,181 @@
-"""The load of KafkaBenchmark: servers of ProgLog and as many brokers of Apache Kafka take the same work.
+"""The benchmark `kafka`: the processor time that ProgLog's servers and Apache Kafka's brokers need for the same work.
 
 The systems take turns, round by round, because a shared machine changes its speed within minutes.
 
-The argument is a folder with 30 GB of disk space. WORK is a regular expression that chooses rows by name, and ROUNDS says how many rounds
-follow those that warm up (default 5). EARLIER_LOGD may name an earlier release with its logctl beside it,
-which then takes the first rows too. Each row of the result is a line of JSON; progress goes to standard error.
+The argument is a folder with 20 GB of disk space. Benchmarks/README.md describes the method and the variables. The
+table goes to standard output, and progress to standard error.
 """
 
-import collections
 import contextlib
-import json
+import itertools
 import os
 import pathlib
 import re
-import resource
-import subprocess
 import sys
 import tempfile
 import time
-import uuid
-from collections.abc import Callable, Iterator, Mapping
-from typing import NamedTuple
+import traceback
+from collections.abc import Iterator
 
-from confluent_kafka.admin import NewTopic
+from cost_clients import JAVA
+from cost_systems import KafkaSystem, ProgLogSystem, System, Turn, Usage
+from cost_table import Row, number, print_header, print_row
+from cost_works import READING, READING_SORTED, WORKS, WRITING, Work
+from kafka_peer import BROKER, MEASURED_JVM
+from mirror_clusters import LOGD, Kafka, Site, issue_certificates
 
-from kafka_peer import BROKER, MEASURED_JVM, compiler_threads, delete_topics
-from merges import RETENTION_SECONDS, await_merges
-from mirror_clusters import LOGD, Cluster, Kafka, ProgLog, Program, Site, issue_certificates
-from perf_clients import LARGE, Java, Librdkafka, megabytes
-from processor_time import seconds_by_thread, task_seconds
-
-FOLDER, WORK, ROUNDS = sys.argv[1], re.compile(os.environ.get("WORK", "")), int(os.environ.get("ROUNDS") or 5)
-EARLIER_LOGD = os.environ.get("EARLIER_LOGD")
-ZSTD = {**LARGE, "compression.type": "zstd"}
+FOLDER = sys.argv[1]
+WORK = re.compile(os.environ.get("WORK", ""))
+SCALE = float(os.environ.get("SCALE") or 1)
+ROUNDS = int(os.environ.get("ROUNDS") or 3)
+WARM_UP_SECONDS = float(os.environ.get("KAFKA_WARM_UP") or 900)
+FLAGS = os.environ.get("FLAGS", "").split()
+PROFILES = os.environ.get("PROFILES")
+PROGRAMS = {"ProgLog": LOGD, "the earlier release": os.environ.get("EARLIER_LOGD")}
 # Kafka is warm once its compilers take less than this share of its time in a round.
 WARM_COMPILER_SHARE = 0.05
 MOST_WARM_UP_ROUNDS = 15
+# A row may take this share of the time that is left for warming up. The first rows need the most.
+WARM_UP_SHARE = 1 / 6
+# A JVM compiles what has run thousands of times, which would take a paced load many minutes.
+WARM_UP_HASTE = 5
+# Kafka syncs each partition by itself, so a whole load would take it long.
+SYNCING_SHARE = 0.5
+Rounds = dict[System, list[Turn]]
+Sorting = dict[System, Usage | None]
 
 
-class Work(NamedTuple):
-    name: str
-    # produce, consume or latency.
-    kind: str
-    records: int
-    settings: Mapping[str, str] = {}
-    partitions: int = 12
-    uses_java: bool = True
+def row_name(work: Work, kind: str) -> str:
+    return f"{work.name}: {kind}"
 
 
-class Setup(NamedTuple):
-    prefix: str
-    works: list[Work]
-    has_tls: bool = False
-    broker_settings: str = ""
-    flags: list[str] = []
-    size: int = 3
+def chosen_kinds(work: Work) -> list[str]:
+    return [kind for kind in work.targets if WORK.search(row_name(work, kind))]
 
 
-LARGE_BACKLOG = Work("consume", "consume", 900_000, LARGE)
-BACKLOGS = [LARGE_BACKLOG, Work("consume default batches", "consume", 900_000)]
-SETUPS = [
-    Setup("", [
-        Work("produce, defaults", "produce", 300_000),
-        Work("produce, 1,000 partitions", "produce", 300_000, partitions=1000),
-        Work("produce, large batches", "produce", 600_000, LARGE),
-        Work("produce, large batches with zstd", "produce", 400_000, ZSTD),
-        *BACKLOGS,
-        Work("one record at a time", "latency", 5000, partitions=1),
-        Work("librdkafka produces", "produce", 600_000, uses_java=False),
-        Work("librdkafka consumes", "consume", 900_000, uses_java=False)]),
-    Setup("TLS: ", BACKLOGS, has_tls=True),
-    Setup("one server: ", BACKLOGS, size=1),
-    Setup("one server, TLS: ", BACKLOGS, has_tls=True, size=1),
-    Setup("TLS and an I/O thread: ", [
-        Work("produce, large batches with zstd", "produce", 400_000, ZSTD),
-        LARGE_BACKLOG], has_tls=True, flags=["--io-threads=1"]),
-    Setup("Kafka syncs too: ", [
-        Work("produce, defaults", "produce", 100_000),
-        Work("produce, large batches", "produce", 600_000, LARGE),
-        Work("one record at a time", "latency", 5000, partitions=1)], broker_settings="log.flush.interval.messages=1\n"),
-]
+@contextlib.contextmanager
+def new_site() -> Iterator[Site]:
+    with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
+        yield site
 
 
-class Round(NamedTuple):
-    """Processor time is in seconds for each GB."""
-
-    figure: float
-    processor: float
-    client_processor: float
-    threads: dict[str, float]
-    compilers: float
-
-
-def thread_seconds(node: Program) -> dict[str, float]:
-    """Of a node's threads, by their job. NIO numbers its groups of event loops as they are created, the main one first."""
-    seconds = seconds_by_thread(node.process.pid)
-    main = min(name for name in seconds if name.startswith("NIO-ELT"))
-    jobs = {main: "main loop", "NIO-ELT": "I/O threads", "log-storage": "storage thread", "TP-": "readers, workers and merges"}
-    by_job: dict[str, float] = collections.defaultdict(float)
-    for name, time_used in seconds.items():
-        if job := next((job for prefix, job in jobs.items() if name.startswith(prefix)), None):
-            by_job[job] += time_used
-    return by_job
-
-
-def prepare(work: Work, clients: tuple[Java, Librdkafka], cluster: Cluster, topic: str) -> Callable[[], float]:
-    cluster.create([NewTopic(topic, work.partitions)])
-    cluster.ends([(topic, index) for index in range(work.partitions)])
-    client = clients[0] if work.uses_java else clients[1]
-    if work.kind == "latency":
-        return lambda: clients[0].latency(cluster, topic, work.records)
-    if work.kind == "produce":
-        return lambda: client.produce(cluster, topic, work.records, work.settings)
-    client.produce(cluster, topic, work.records, work.settings)
-    return lambda: client.consume(cluster, topic, work.partitions, work.records)
-
-
-class System(NamedTuple):
-    name: str
-    load: Callable[[], float]
-    servers: list[Program]
-    # Only ProgLog has these.
-    leader: Program | None = None
-    settle: Callable[[], None] = lambda: None
-
-
-def take_round(work: Work, system: System) -> Round:
-    compilers = compiler_threads(system.servers)
-
-    def sample() -> tuple[float, float, dict[str, float], float]:
-        # The client is the only child that ends during a round.
-        ended = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return (sum(server.processor_seconds() for server in system.servers), ended.ru_utime + ended.ru_stime,
-                thread_seconds(system.leader) if system.leader else {}, sum(map(task_seconds, compilers)))
-
-    # No round pays for what the one before has left in the page cache.
-    os.sync()
-    before, figure, after = sample(), system.load(), sample()
-    gigabytes = megabytes(work.records) / 1000
-    threads = {job: (seconds - before[2][job]) / gigabytes for job, seconds in after[2].items()}
-    turn = Round(figure, (after[0] - before[0]) / gigabytes, (after[1] - before[1]) / gigabytes, threads, (after[3] - before[3]) / gigabytes)
-    print(f"{time.strftime('%T')} {system.name}, {work.name}: {figure:.2f}, {turn.processor:.2f} s/GB", file=sys.stderr, flush=True)
-    if work.kind == "produce":
-        system.settle()
+def take_turn(system: System, kind: str, scale: float = SCALE, haste: int = 1) -> Turn:
+    turn = system.write(scale, haste) if kind == WRITING else system.read()
+    work, usage = system.work, turn.usage
+    cost = f"{number(usage.servers / work.unit.of(turn.amount))} {work.unit.name}"
+    compilers = f", compilers +{usage.compilers / usage.servers:.0%}" if usage.compilers else ""
+    print(f"{time.strftime('%T')} {row_name(work, kind)}, {system.name}: {cost}{compilers}", file=sys.stderr)
     return turn
 
 
-def measure(work: Work, systems: list[System]) -> list[list[Round]]:
-    for system in systems:
-        system.settle()
+class WarmUp:
+    def __init__(self) -> None:
+        self.seconds_left = WARM_UP_SECONDS
+
+    def run(self, kafka: KafkaSystem, kind: str) -> None:
+        began = time.monotonic()
         for _ in range(MOST_WARM_UP_ROUNDS):
-            turn = take_round(work, system)
-            if turn.compilers < WARM_COMPILER_SHARE * turn.processor:
+            if time.monotonic() - began >= WARM_UP_SHARE * self.seconds_left:
                 break
-    return [list(rounds) for rounds in zip(*([take_round(work, system) for system in systems] for _ in range(ROUNDS)))]
+            usage = take_turn(kafka, kind, haste=WARM_UP_HASTE).usage
+            if usage.compilers < WARM_COMPILER_SHARE * (usage.servers + usage.compilers):
+                break
+        self.seconds_left -= time.monotonic() - began
 
 
-@contextlib.contextmanager
-def proglog(setup: Setup, work: Work, clients: tuple[Java, Librdkafka], certificates: pathlib.Path | None, program: str) -> Iterator[System]:
-    """On new nodes, for a deleted topic would keep its disk space."""
-    with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
-        cluster = ProgLog(site, setup.size, certificates, [f"--retention-interval={RETENTION_SECONDS}s", *setup.flags], program)
-        if program != LOGD:
-            # a48812b begins without topics.
-            subprocess.run([pathlib.Path(program).with_name("logctl"), "cluster", "upgrade", "--yes", *cluster.access], check=True,
-                           stdout=subprocess.DEVNULL)
-        load, leader, nodes = prepare(work, clients, cluster, "load"), cluster.leader(), cluster.nodes.values()
-        yield System("ProgLog" if program == LOGD else "earlier", load, list(nodes), leader, lambda: await_merges(nodes))
-        assert cluster.leader() is leader, "the leader has changed"
+WARM_UP = WarmUp()
 
 
-@contextlib.contextmanager
-def kafka(cluster: Kafka, work: Work, clients: tuple[Java, Librdkafka]) -> Iterator[System]:
-    """On the same brokers each time, so that their code is compiled."""
-    topic = uuid.uuid4().hex
-    yield System("Kafka", prepare(work, clients, cluster, topic), cluster.nodes)
-    delete_topics(cluster, [topic])
+class Comparison:
+    """One work on all systems. The first of `ours` is the one that is profiled."""
+
+    def __init__(self, work: Work, ours: list[ProgLogSystem], kafka: KafkaSystem | None) -> None:
+        self.work = work
+        self.ours = ours
+        self.kafka = kafka
+        self.systems: list[System] = [*ours, kafka] if kafka else [*ours]
+
+    def profile(self, kind: str) -> contextlib.AbstractContextManager[None]:
+        return self.ours[0].profile(PROFILES, row_name(self.work, kind))
+
+    def take_rounds(self, kind: str) -> Rounds:
+        if self.kafka:
+            WARM_UP.run(self.kafka, kind)
+        rounds: Rounds = {system: [] for system in self.systems}
+        with self.profile(kind):
+            for _, system in itertools.product(range(ROUNDS), self.systems):
+                # No turn pays for what the one before has left in the page cache.
+                os.sync()
+                rounds[system].append(take_turn(system, kind))
+        return rounds
+
+    def report(self, kind: str, rounds: Rounds, sorting: Sorting, syncing: list[Turn]) -> None:
+        kafka = rounds[self.kafka] if self.kafka else []
+        for system in self.ours:
+            name = row_name(self.work, kind) if system is self.ours[0] else f"  {system.name}"
+            target = self.work.targets[kind]
+            print_row(Row(name, self.work.unit, target, rounds[system], sorting.get(system), kafka, syncing))
+
+    def run(self) -> None:
+        """The steps are in this order because sorting and Kafka's syncing cannot be taken back."""
+        kinds = chosen_kinds(self.work)
+        rounds: dict[str, Rounds] = {}
+        sorting: Sorting = {}
+        syncing = []
+        if WRITING in kinds:
+            rounds[WRITING] = self.take_rounds(WRITING)
+        else:
+            for system in self.systems:
+                system.write(SCALE)
+        if READING in kinds:
+            rounds[READING] = self.take_rounds(READING)
+        for system in self.ours:
+            system.check_unsorted()
+        if WRITING in kinds:
+            with self.profile("sorting"):
+                sorting = {system: system.sort() for system in self.ours}
+        if READING_SORTED in kinds:
+            for system in self.ours:
+                system.sort_all()
+            rounds[READING_SORTED] = self.take_rounds(READING_SORTED)
+        if WRITING in kinds and self.kafka:
+            self.kafka.sync_each_write()
+            os.sync()
+            syncing = [take_turn(self.kafka, WRITING, SCALE * SYNCING_SHARE)]
+        for kind in kinds:
+            self.report(kind, rounds[kind], *((sorting, syncing) if kind == WRITING else ({}, [])))
 
 
-def report(name: str, work: Work, ours: list[Round], theirs: list[Round], earlier: list[Round]) -> None:
-    def row(name: str, unit: str, of: Callable[[Round], float], peer: list[Round] = theirs) -> None:
-        values = {"ours": [of(turn) for turn in ours], "theirs": [of(turn) for turn in peer] or None}
-        print(json.dumps({"name": name, "unit": unit, "peer": "Kafka" if peer is theirs else "earlier", **values}), flush=True)
-
-    unit = "ms" if work.kind == "latency" else "MB/s"
-    row(name, unit, lambda turn: turn.figure)
-    row("  the servers' processor time", "s/GB", lambda turn: turn.processor)
-    row("  the same without Kafka's compilers", "s/GB", lambda turn: turn.processor - turn.compilers)
-    row("  the client's processor time", "s/GB", lambda turn: turn.client_processor)
-    for job in sorted(ours[0].threads):
-        row(f"  the leader's {job}", "s/GB", lambda turn: turn.threads[job], peer=[])
-    if earlier:
-        row("  beside the earlier release", unit, lambda turn: turn.figure, earlier)
-        row("  the servers' processor time", "s/GB", lambda turn: turn.processor, earlier)
-
-
-def run(setup: Setup, works: list[Work]) -> None:
-    with tempfile.TemporaryDirectory(dir=FOLDER) as folder, Site(folder) as site:
-        certificates = issue_certificates(site.folder / "certificates", nodes=3) if setup.has_tls else None
-        clients = Java(site, certificates), Librdkafka(site)
-        brokers = Kafka(site, setup.size, BROKER + setup.broker_settings, MEASURED_JVM, certificates)
-        programs = [LOGD, EARLIER_LOGD] if EARLIER_LOGD and not setup.prefix else [LOGD]
-        for work in works:
-            with contextlib.ExitStack() as stack:
-                systems = [stack.enter_context(proglog(setup, work, clients, certificates, program)) for program in programs]
-                ours, *earlier, theirs = measure(work, [*systems, stack.enter_context(kafka(brokers, work, clients))])
-            report(setup.prefix + work.name, work, ours, theirs, earlier[0] if earlier else [])
+def compare(work: Work, brokers: Kafka | None, certificates: pathlib.Path | None) -> None:
+    """ProgLog gets new servers for each work. Kafka keeps its brokers, so that their code stays compiled."""
+    kafka = KafkaSystem(brokers, work) if brokers else None
+    with contextlib.ExitStack() as stack:
+        ours = [
+            ProgLogSystem(name, program, stack.enter_context(new_site()), certificates, FLAGS, work)
+            for name, program in PROGRAMS.items()
+            if program
+        ]
+        Comparison(work, ours, kafka).run()
 
 
 def main() -> None:
-    for setup in SETUPS:
-        if works := [work for work in setup.works if WORK.search(setup.prefix + work.name)]:
-            run(setup, works)
+    failed = []
+    print_header()
+    for servers, works in itertools.groupby(filter(chosen_kinds, WORKS), lambda work: work.servers):
+        with new_site() as site:
+            site.callback(JAVA.stop)
+            certificates = issue_certificates(site.folder / "certificates", servers) if servers > 1 else None
+            brokers = Kafka(site, servers, BROKER, MEASURED_JVM, certificates) if os.environ.get("KAFKA_HOME") else None
+            for work in works:
+                try:
+                    compare(work, brokers, certificates)
+                except Exception:
+                    # The other works go on, because it has taken minutes to warm Kafka up.
+                    traceback.print_exc()
+                    failed.append(work.name)
+                    JAVA.stop()
+    if failed:
+        sys.exit(f"failed: {'; '.join(failed)}")
 
 
 if __name__ == "__main__":
