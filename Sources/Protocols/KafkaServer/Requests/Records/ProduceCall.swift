@@ -141,6 +141,7 @@ final class ProduceCall {
       self.unconfirmed = unconfirmed
       self.term = self.broker.termAsLeader
       self.overLimit = self.topicsOverLimit()
+      self.writes.reserveCapacity(self.request.topics.reduce(0) { $0 + $1.partitions.count })
       self.admit(fromTopic: 0, partition: 0, position: 0)
     }
   }
@@ -155,6 +156,8 @@ final class ProduceCall {
       if progress.response.topics.count == topicIndex {
         progress.response.topics.append(topic.map { partition in .with { $0.index = partition.index } })
       }
+      // What has been checked for one partition holds for the topic's others, until other work has run.
+      var admitted: (numbers: Topic.Partitions, rules: BatchRules)?
       for index in (topicIndex == firstTopic ? firstPartition : 0)..<topic.partitions.count {
         guard position - first < Self.batchesPerStep else {
           return call.later { [position] in
@@ -169,20 +172,22 @@ final class ProduceCall {
           if let producer = origin.producer {
             try call.session.refusedBatches.admit(producer, topic: topic.name, partition: partition.index)
           }
-          if let reserved = ReservedTopic(topic.name), reserved != .metadata || broker.catalog.lookUp(topic.name) != nil
-          {
-            try handlers.permitAdministering(topic.name, .writeTopic, call)
-            throw KafkaFailure(BrokerError.reservedTopic(reserved))
+          let target: Partition
+          if let numbers = admitted?.numbers, numbers.indices.contains(Int(partition.index)) {
+            target = broker.catalog.partition(numbers[Int(partition.index)], .readUncommitted)
+          } else {
+            target = try find(partition.index, of: topic.name)
           }
-          let target = try handlers.partition(
-            partition.index, of: topic.name, for: .writeTopic, call, unconfirmed: unconfirmed)
+          let rules = admitted?.rules ?? broker.appender.batchRules(of: target)
+          if admitted == nil, topic.partitions.count > 1 {
+            admitted = broker.catalog.lookUp(topic.name).map { ($0.partitions, rules) }
+          }
           if let bytes = call.omittedBatches[position] { throw refusal(ofOmittedBatch: bytes, for: target) }
           if let refusal = overLimit[topicIndex] { throw refusal }
           let wait = broker.appender.chargeWithoutRefusing(
             bytes: partition.records.byteCount, on: topic.name, to: call.caller)
           progress.pause.extend(to: Pause(wait, to: .produce, topic: topic.name, by: call.caller))
-          writes.append(
-            Write(origin: origin, partition: target, rules: broker.appender.batchRules(of: target), records: records))
+          writes.append(Write(origin: origin, partition: target, rules: rules, records: records))
         } catch {
           let denial = request.transactionalID.flatMap { broker.transactions.denial(of: $0, to: call.caller) }
           progress.set(.failure(denial.map { KafkaFailure($0) } ?? error), for: origin)
@@ -191,6 +196,15 @@ final class ProduceCall {
     }
     progress.missing = writes.count
     decode()
+  }
+
+  /// A partition that the caller may write to.
+  private func find(_ index: Int32, of topic: String) throws(KafkaFailure) -> Partition {
+    if let reserved = ReservedTopic(topic), reserved != .metadata || broker.catalog.lookUp(topic) != nil {
+      try handlers.permitAdministering(topic, .writeTopic, call)
+      throw KafkaFailure(BrokerError.reservedTopic(reserved))
+    }
+    return try handlers.partition(index, of: topic, for: .writeTopic, call, unconfirmed: unconfirmed)
   }
 
   private func append(from first: Int) {
