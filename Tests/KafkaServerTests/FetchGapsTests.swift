@@ -21,7 +21,7 @@ import Testing
 
   /// Returns the kind and the offsets of each batch that is sent. Decoding verifies its checksum.
   private func sent(_ read: [StoredRecords], from start: UInt64, version: Int16) throws -> [String] {
-    try FetchGaps(version: version).batches(for: read, from: Offset(start)).map { buffer in
+    try FetchGaps(version: version).batches(for: read.map(StoredSpan.batch), from: Offset(start)).map { buffer in
       var bytes = buffer
       let batch = try #require(try ForeignBatch(from: &bytes))
       let kind = batch.transactionalProducer != nil ? "marker" : batch.hasHoles ? "empty" : "record"
@@ -52,6 +52,6 @@ import Testing
   @Test(arguments: [(2, [false, false]), (10, [false, true]), (11, [true, true])] as [(Int16, [Bool])])
   func `A request waits behind what its clients may not pass`(version: Int16, counted: [Bool]) {
     let marker = TopicBatch(covering: Offset(0)..<Offset(1)).replacedByMarker(at: Offset(0))
-    #expect([Self.gap(0, 1), .topic(marker)].map { FetchGaps(version: version).bytes(of: $0) > 0 } == counted)
+    #expect([Self.gap(0, 1), .topic(marker)].map { FetchGaps(version: version).bytes(of: .batch($0)) > 0 } == counted)
   }
 }

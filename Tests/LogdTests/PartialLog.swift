@@ -83,7 +83,9 @@ extension PartialLog {
 
   func loadedBatches(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
-  ) -> EventLoopFuture<[StoredRecords]> { batches(of: partition, from: offset, maximumBytes: maximumBytes) }
+  ) -> EventLoopFuture<[StoredSpan]> {
+    batches(of: partition, from: offset, maximumBytes: maximumBytes).map { $0.map(StoredSpan.batch) }
+  }
 
   func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool { false }
 

@@ -98,7 +98,7 @@ extension RecordBatch {
   }
 
   /// The least that a batch takes in an entry, in bytes.
-  package static let topicOverheadBytes = BatchLayout.stampBytes + TopicBatchLayout.payload
+  package static var topicOverheadBytes: Int { BatchLayout.stampBytes + TopicBatchLayout.payload }
 
   package var topicPartCount: Int { holdsTopics ? Int(field(at: BatchLayout.number, as: UInt32.self)) : 0 }
 
@@ -150,11 +150,15 @@ extension RecordBatch {
       return
     }
     let number: UInt32 = field(at: BatchLayout.number)
-    var rest = payload
-    for _ in 0..<number { _ = try TopicParts.Part(decoding: &rest, at: byteCount - rest.readableBytes) }
-    guard rest.readableBytes == changesLength else {
-      throw rest.readableBytes > changesLength
-        ? .trailingBytes(rest.readableBytes - changesLength) : .malformedTopicEntry
+    let rest = try buffer.withUnsafeReadableBytes { bytes throws(BatchError) in
+      var position = BatchLayout.topicsPayload
+      for _ in 0..<number {
+        position += try TopicParts.check(UnsafeRawBufferPointer(rebasing: bytes[position...]), at: position).length
+      }
+      return bytes.count - position
+    }
+    guard rest == changesLength else {
+      throw rest > changesLength ? .trailingBytes(rest - changesLength) : .malformedTopicEntry
     }
   }
 }
@@ -175,22 +179,14 @@ package struct TopicParts: Sequence, Sendable {
 
     /// Takes a stamp and its batch from the front of `source` and checks both.
     package init(decoding source: inout ByteBuffer, at position: Int) throws(BatchError) {
-      guard
-        let (expected, number) = source.getMultipleIntegers(
-          at: source.readerIndex, endianness: .little, as: (UInt32, UInt32).self),
-        source.readableBytes >= BatchLayout.stampBytes + TopicBatchLayout.payload,
-        source.withUnsafeReadableBytes({ TopicParts.checksum(of: $0) }) == expected
-      else { throw .stampChecksum(position: position) }
-      var rest = source
-      rest.moveReaderIndex(forwardBy: BatchLayout.stampBytes)
-      do throws(TopicBatchError) {
-        self.init(
-          partition: PartitionNumber(number), batch: try TopicBatch(decoding: &rest, mayHaveHoles: true),
-          position: position)
-      } catch {
-        throw .topicBatch(position: position, error)
+      let (partition, length) = try source.withUnsafeReadableBytes { bytes throws(BatchError) in
+        try TopicParts.check(bytes, at: position)
       }
-      source = rest
+      source.moveReaderIndex(forwardBy: BatchLayout.stampBytes)
+      guard let batch = source.readSlice(length: length - BatchLayout.stampBytes) else {
+        preconditionFailure("\(source.readableBytes) readable bytes hold no batch of \(length)")
+      }
+      self.init(partition: partition, batch: TopicBatch(wellFormed: batch), position: position)
     }
   }
 
@@ -228,6 +224,26 @@ package struct TopicParts: Sequence, Sendable {
       defer { position += BatchLayout.stampBytes + batch.readableBytes }
       return Part(partition: PartitionNumber(number), batch: TopicBatch(wellFormed: batch), position: position)
     }
+  }
+
+  /// Checks the stamp at the front of `part` and the batch after it, and returns their length.
+  static func check(
+    _ part: UnsafeRawBufferPointer, at position: Int
+  ) throws(BatchError) -> (partition: PartitionNumber, length: Int) {
+    guard let partition = partition(stampedIn: part) else { throw .stampChecksum(position: position) }
+    let bytes = UnsafeRawBufferPointer(rebasing: part[BatchLayout.stampBytes...])
+    do throws(TopicBatchError) {
+      let batch = try TopicBatchBytes(checking: bytes, mayHaveHoles: true, isVerified: false)
+      return (partition, BatchLayout.stampBytes + batch.byteCount)
+    } catch { throw .topicBatch(position: position, error) }
+  }
+
+  /// nil unless `part` begins with a valid stamp and a header.
+  static func partition(stampedIn part: UnsafeRawBufferPointer) -> PartitionNumber? {
+    guard part.count >= RecordBatch.topicOverheadBytes,
+      part.loadUnaligned(as: UInt32.self).littleEndian == checksum(of: part)
+    else { return nil }
+    return PartitionNumber(part.loadUnaligned(fromByteOffset: 4, as: UInt32.self).littleEndian)
   }
 
   /// The checksum of the partition's number and the first bytes of its batch, which the leader writes: Kafka's own

@@ -19,12 +19,7 @@ package struct TopicBatch: Hashable, Sendable {
 
   @inline(__always) @specialized(where T == Int64)
   package func field<T: FixedWidthInteger & BitwiseCopyable>(at offset: Int, as type: T.Type = T.self) -> T {
-    buffer.withUnsafeReadableBytes { bytes in
-      guard offset + MemoryLayout<T>.size <= bytes.count else {
-        preconditionFailure("the topic batch ends before a field of its header")
-      }
-      return T(bigEndian: bytes.loadUnaligned(fromByteOffset: offset, as: type))
-    }
+    buffer.withUnsafeReadableBytes { TopicBatchBytes(wellFormed: $0).field(at: offset) }
   }
 
   /// Sets what the leader decides, which the checksum leaves out.
@@ -42,9 +37,7 @@ package struct TopicBatch: Hashable, Sendable {
   static func epoch(of term: Term) -> Int32 { Int32(clamping: term.rawValue) }
 
   static func checksum(of buffer: ByteBuffer) -> UInt32 {
-    buffer.withUnsafeReadableBytes { bytes in
-      CRC32C.checksum(UnsafeRawBufferPointer(rebasing: bytes[TopicBatchLayout.attributes...]))
-    }
+    buffer.withUnsafeReadableBytes { TopicBatchBytes(wellFormed: $0).checksum }
   }
 }
 
@@ -57,9 +50,9 @@ extension TopicBatch {
   package var lastOffset: Offset? { count == 0 ? nil : baseOffset.advanced(by: span - 1) }
 
   /// The offset after the last record: the base offset of the next batch.
-  package var nextOffset: Offset { baseOffset.advanced(by: span) }
+  package var nextOffset: Offset { buffer.withUnsafeReadableBytes { TopicBatchBytes(wellFormed: $0).nextOffset } }
   /// How many offsets it takes: more than it has records where compaction has left holes.
-  var span: UInt32 { field(at: TopicBatchLayout.lastOffsetDelta, as: UInt32.self) &+ 1 }
+  var span: UInt32 { buffer.withUnsafeReadableBytes { TopicBatchBytes(wellFormed: $0).span } }
 }
 
 // The fields that the producer sets.
@@ -137,67 +130,17 @@ extension TopicBatch {
   package init(
     decoding source: inout ByteBuffer, mayHaveHoles: Bool = false, isVerified: Bool = false
   ) throws(TopicBatchError) {
-    let length = try Self.encodedLength(in: source)
-    guard source.readableBytes >= length else {
-      throw .incomplete(needed: length, available: source.readableBytes)
+    let length = try source.withUnsafeReadableBytes { bytes throws(TopicBatchError) in
+      try TopicBatchBytes(checking: bytes, mayHaveHoles: mayHaveHoles, isVerified: isVerified).byteCount
     }
-    guard let buffer = source.getSlice(at: source.readerIndex, length: length) else {
+    guard let buffer = source.readSlice(length: length) else {
       preconditionFailure("\(source.readableBytes) readable bytes hold no slice of \(length)")
     }
-    let batch = TopicBatch(wellFormed: buffer)
-    if !isVerified { try batch.verifyChecksum() }
-    try batch.validate(mayHaveHoles: mayHaveHoles)
-    source.moveReaderIndex(forwardBy: length)
-    self = batch
+    self.init(wellFormed: buffer)
   }
 
   static func encodedLength(in source: ByteBuffer) throws(TopicBatchError) -> Int {
-    let magic = source.getInteger(at: source.readerIndex + TopicBatchLayout.magic, as: UInt8.self)
-    if let magic, magic != TopicBatchLayout.format { throw .notABatch(magic: magic) }
-    guard source.readableBytes >= TopicBatchLayout.payload else {
-      throw .incomplete(needed: TopicBatchLayout.payload, available: source.readableBytes)
-    }
-    let length: Int32 = TopicBatch(wellFormed: source).field(at: TopicBatchLayout.length)
-    let encodedLength = TopicBatchLayout.bytesBeforeLength + Int(length)
-    guard encodedLength >= TopicBatchLayout.payload, encodedLength <= BatchLayout.maximumBodyBytes else {
-      throw .length(length)
-    }
-    return encodedLength
-  }
-
-  private func verifyChecksum() throws(TopicBatchError) {
-    let expected: UInt32 = field(at: TopicBatchLayout.checksum)
-    let found = Self.checksum(of: buffer)
-    guard expected == found else { throw .checksum(expected: expected, found: found) }
-  }
-
-  private func validate(mayHaveHoles: Bool) throws(TopicBatchError) {
-    guard let codec = TopicCodec(attributes), attributes.isSubset(of: .known) else {
-      throw .attributes(attributes.rawValue)
-    }
-    let count: Int32 = field(at: TopicBatchLayout.count)
-    let lastOffsetDelta: Int32 = field(at: TopicBatchLayout.lastOffsetDelta)
-    let hasHoles = mayHaveHoles && lastOffsetDelta >= count && (count > 0 || codec == .none)
-    guard count >= 0, lastOffsetDelta == count - 1 || hasHoles else {
-      throw .count(count, lastOffsetDelta: lastOffsetDelta)
-    }
-    try validateProducer()
-    let baseOffset: Int64 = field(at: TopicBatchLayout.baseOffset)
-    guard baseOffset >= 0, baseOffset <= .max - Int64(span) else { throw .baseOffset(baseOffset, count: count) }
-    if codec == .none {
-      try TopicRecords.validate(payload, count: self.count, holes: span - self.count)
-    }
-  }
-
-  private func validateProducer() throws(TopicBatchError) {
-    let id: Int64 = field(at: TopicBatchLayout.producerID)
-    // Epoch and sequence mean nothing then, and clients disagree on them: some write -1 and some 0.
-    guard id != TopicBatchLayout.noProducer else { return }
-    let epoch: Int16 = field(at: TopicBatchLayout.producerEpoch)
-    let sequence: Int32 = field(at: TopicBatchLayout.sequence)
-    guard id >= 0, epoch >= 0, sequence >= 0 || isControl else {
-      throw .producer(id: id, epoch: epoch, sequence: sequence)
-    }
+    try source.withUnsafeReadableBytes { bytes throws(TopicBatchError) in try TopicBatchBytes(header: bytes).byteCount }
   }
 }
 

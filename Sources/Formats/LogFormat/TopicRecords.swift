@@ -39,6 +39,25 @@ package struct TopicRecords: Sequence, IteratorProtocol, Sendable {
     )
   }
 
+  /// Takes records and shows them to `body` in place, until that returns false.
+  ///
+  /// - Returns: false if `body` has.
+  package mutating func visit(_ body: (RecordView) -> Bool) -> Bool {
+    let payload = payload
+    return payload.withUnsafeReadableBytes { bytes in
+      while remaining > 0 {
+        let frame = Self.frame(in: bytes, at: position)
+        position = frame.end
+        remaining -= 1
+        let time = appendTime ?? Timestamp(milliseconds: firstTimestamp &+ frame.timestampDelta)
+        guard body(RecordView(frame, in: bytes, at: baseOffset.advanced(by: frame.offsetDelta), time)) else {
+          return false
+        }
+      }
+      return true
+    }
+  }
+
   /// The size of all records of the batch, without compression.
   package var byteCount: Int { payload.readableBytes }
 
@@ -100,22 +119,26 @@ package struct TopicRecords: Sequence, IteratorProtocol, Sendable {
   /// Checks that the payload is exactly `count` records, with offsets that follow each other but for so many holes before the last.
   static func validate(_ payload: ByteBuffer, count: UInt32, holes: UInt32 = 0) throws(TopicBatchError) {
     try payload.withUnsafeReadableBytes { bytes throws(TopicBatchError) in
-      var (position, skipped) = (0, 0)
-      for number in 0..<count {
-        do throws(TopicRecordError) {
-          let frame = try TopicRecordFrame(in: bytes, at: position)
-          let before = Int(frame.offsetDelta) - Int(number)
-          guard before == holes || (before >= skipped && before < holes && number < count - 1) else {
-            throw .offsetDelta(frame.offsetDelta)
-          }
-          skipped = before
-          position = frame.end
-        } catch {
-          throw .malformedRecord(number: number, error)
-        }
-      }
-      guard position == bytes.count else { throw .trailingBytes(bytes.count - position) }
+      try validate(bytes, count: count, holes: holes)
     }
+  }
+
+  static func validate(_ bytes: UnsafeRawBufferPointer, count: UInt32, holes: UInt32) throws(TopicBatchError) {
+    var (position, skipped) = (0, 0)
+    for number in 0..<count {
+      do throws(TopicRecordError) {
+        let frame = try TopicRecordFrame(in: bytes, at: position)
+        let before = Int(frame.offsetDelta) - Int(number)
+        guard before == holes || (before >= skipped && before < holes && number < count - 1) else {
+          throw .offsetDelta(frame.offsetDelta)
+        }
+        skipped = before
+        position = frame.end
+      } catch {
+        throw .malformedRecord(number: number, error)
+      }
+    }
+    guard position == bytes.count else { throw .trailingBytes(bytes.count - position) }
   }
 }
 

@@ -41,9 +41,12 @@ struct HeapTrimmer {
     let file = try DiskFile("/proc/self/statm", .reading)
     var trimmer = HeapTrimmer(share: share)
     var wasTight = false
+    var programPages: Int?
     while true {
-      let pages = String(buffer: try file.read(at: 0, count: 64)).split(separator: " ").dropFirst().first
-      let bytes = (pages.flatMap { Int($0) } ?? 0) * Int(getpagesize())
+      let pages = String(buffer: try file.read(at: 0, count: 64)).split(separator: " ").map { Int($0) ?? 0 }
+      // The fields are all pages, the resident ones, and those of files. The kernel can take back those of mapped segments.
+      programPages = programPages ?? pages[2]
+      let bytes = (pages[1] - max(0, pages[2] - (programPages ?? 0))) * Int(getpagesize())
       if trimmer.isTight(residentBytes: bytes) != wasTight {
         wasTight.toggle()
         if wasTight { Allocator.returnMemoryOfBatches() } else { Allocator.keepMemoryOfBatches() }

@@ -111,10 +111,10 @@ package protocol ReplicatedLog: AnyObject, Sendable {
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) -> EventLoopFuture<[StoredRecords]>
 
-  /// The same, but fails with ``RemoteMiss`` instead of waiting for object storage.
+  /// The same for a Fetch, which gets ``RemoteMiss`` instead of waiting for object storage.
   func loadedBatches(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
-  ) -> EventLoopFuture<[StoredRecords]>
+  ) -> EventLoopFuture<[StoredSpan]>
 
   /// Whether reading there may need object storage.
   func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool

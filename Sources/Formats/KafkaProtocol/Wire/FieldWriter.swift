@@ -4,6 +4,8 @@ package import NIOCore
 package struct FieldWriter: FieldCoder {
   /// A buffer of its own costs more than copying so many bytes.
   private static let leastBytesOfPart = 4096
+  /// Smaller records are gathered in buffers of this size. One that kept growing would be copied each time that it doubles.
+  private static let gatheredBytes = 64 << 10
 
   package let version: Int16
   package let isFlexible: Bool
@@ -20,7 +22,11 @@ package struct FieldWriter: FieldCoder {
     open = ByteBufferAllocator().buffer(capacity: capacity)
   }
 
-  package consuming func finish() -> [ByteBuffer] { finished + [open] }
+  /// Gives the buffers away, so that a change to one does not copy it.
+  package mutating func finish() -> [ByteBuffer] {
+    finished.append(exchange(&open, with: ByteBuffer()))
+    return exchange(&finished, with: [])
+  }
 
   /// Messages call it through a protocol, several times for each partition. Unspecialised, each call looks up type metadata.
   @_specialize(where Value == UInt8)
@@ -48,6 +54,9 @@ package struct FieldWriter: FieldCoder {
     writeLength(records.byteCount, as: Int32.self)
     for part in parts {
       if part.readableBytes < Self.leastBytesOfPart {
+        if open.readableBytes + part.readableBytes > Self.gatheredBytes {
+          finished.append(exchange(&open, with: ByteBufferAllocator().buffer(capacity: Self.gatheredBytes)))
+        }
         open.writeImmutableBuffer(part)
       } else {
         if open.readableBytes > 0 { finished.append(open) }

@@ -33,7 +33,7 @@ package final class BacklogReader {
   }
 
   /// As ``Partition/readLoaded(from:maximumBytes:)``, from a read that was begun ahead if there is one.
-  func read(_ partition: Partition, from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
+  func read(_ partition: Partition, from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredSpan]> {
     isBehind = true
     let again = { @Sendable in partition.readLoaded(from: offset, maximumBytes: maximumBytes) }
     guard let ahead = node.reads.read(for: reader(of: partition), at: offset, now: node.environment.now) else {
@@ -42,7 +42,7 @@ package final class BacklogReader {
     node.hits.increment()
     // A failure may have passed since.
     return ahead.recover { _ in [] }.assumeIsolated().flatMap { [self] batches in
-      let rest = Array(batches.drop { $0.nextOffset <= offset })
+      let rest = batches.suffix(behind: offset)
       guard let end = rest.last?.nextOffset else { return again() }
       node.reads.extend(for: reader(of: partition), at: offset, to: end)
       return ahead.eventLoop.makeSucceededFuture(rest)
@@ -75,7 +75,7 @@ package final class BacklogReader {
 
 /// The reads ahead of all consumers of a node, which share one bound. Use it on the event loop.
 package final class BacklogReaders {
-  fileprivate typealias Reads = ReadAhead<EventLoopFuture<[StoredRecords]>>
+  fileprivate typealias Reads = ReadAhead<EventLoopFuture<[StoredSpan]>>
 
   fileprivate let environment: any NodeEnvironment
   fileprivate let hits = Counter(label: "proglog_kafka_read_ahead_hits_total")

@@ -7,7 +7,7 @@ package import ReplicaInterface
 package final class BacklogRequest {
   package enum Outcome {
     /// The list is empty if the partition no longer has the offset.
-    case batches([StoredRecords])
+    case batches([StoredSpan])
     /// The records are being loaded. A load that outlasts the request still fills the cache for the next one.
     case postponed
     case failed(any Error)

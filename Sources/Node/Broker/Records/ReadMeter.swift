@@ -20,15 +20,16 @@ package struct ReadMeter: Sendable {
 
 extension Partition {
   /// Counts batches that are sent to a consumer whole. Markers and aborted records add to the bytes only.
-  package func countDelivered(_ batches: [StoredRecords]) {
-    guard !batches.isEmpty else { return }
+  package func countDelivered(_ spans: [StoredSpan]) {
+    guard !spans.isEmpty else { return }
     var (records, bytes) = (0, 0)
-    for stored in batches {
-      bytes += stored.byteCount
-      switch stored {
-      case .topic(let batch) where !batch.isControl: records += Int(batch.count)
-      case .log(let batch): records += Int(batch.count)
-      case .topic, .aborted: break
+    for span in spans {
+      bytes += span.byteCount
+      switch span {
+      case .joined(let batches): records += batches.recordCount
+      case .batch(.topic(let batch)) where !batch.isControl: records += Int(batch.count)
+      case .batch(.log(let batch)): records += Int(batch.count)
+      case .batch(.topic), .batch(.aborted): break
       }
     }
     counters?.countDelivered(records: records, bytes: bytes)

@@ -40,9 +40,23 @@ package struct Partition: Sendable {
     markingAborted(log.batches(of: number, from: offset, maximumBytes: maximumBytes))
   }
 
-  /// The same, but fails with ``RemoteMiss`` if the batches have to come from object storage first.
-  func readLoaded(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredRecords]> {
-    markingAborted(log.loadedBatches(of: number, from: offset, maximumBytes: maximumBytes))
+  /// The same for a Fetch. It fails with ``RemoteMiss`` if the batches have to come from object storage first.
+  func readLoaded(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredSpan]> {
+    let read = log.loadedBatches(of: number, from: offset, maximumBytes: maximumBytes)
+    guard hidesAborted else { return read }
+    return read.flatMap { spans in
+      areCommitted(spans, from: offset)
+        ? read : finish(search(in: spans.batches)).map { $0.map(StoredSpan.batch) }
+    }
+  }
+
+  /// Whether that is known without a look at each batch.
+  private func areCommitted(_ spans: [StoredSpan], from offset: Offset) -> Bool {
+    guard let extent, extent.end > extent.start, let last = spans.last, last.nextOffset <= extent.end else {
+      return false
+    }
+    return spans.allSatisfy { span in if case .joined(let batches) = span { !batches.isTransactional } else { false } }
+      || log.transactions?.aborts(in: number).isEmpty(from: offset) == true
   }
 
   func isCached(_ offset: Offset) -> Bool { log.isCached(offset, of: number) }

@@ -15,6 +15,7 @@ struct DiskReporter {
       let status = measure()
       if status != last { files.replica.updateFiles { $0.disk = status } }
       last = status
+      files.log.releaseIdleMappings()
     } while (try? await files.replica.environment.sleep(for: Self.interval)) != nil
   }
 

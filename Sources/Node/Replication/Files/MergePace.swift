@@ -5,8 +5,10 @@ import Synchronization
 
 /// Keeps a merge from taking what producers need: the disk's time, and the last of its space.
 struct MergePace {
-  /// Short enough for the pauses to fall between the syncs of the log.
-  private static let stepBytes = 128 << 10
+  /// A merge looks at the free space and pauses after reading this much.
+  private static let leastStepBytes = 128 << 10
+  /// While space is ample, it takes larger steps, because each pause costs as much as copying half a megabyte.
+  private static let stepsPerSecond = 128
   /// On a nearly full disk a merge may take all but this share, which is half of what the plan leaves free.
   private static let leastFreeShare: UInt64 = 16
   /// A merge may lag this far behind its required rate before it stops yielding to producers.
@@ -19,6 +21,7 @@ struct MergePace {
   private let start: NIODeadline
   private var stepStart: NIODeadline
   private var (total, inStep) = (0, 0)
+  private var stepBytes = leastStepBytes
   /// The merge stops below this; nil before the first step.
   private var leastFreeBytes: UInt64?
 
@@ -39,7 +42,7 @@ struct MergePace {
 
   mutating func read(_ bytes: Int) throws {
     inStep += bytes
-    guard inStep >= Self.stepBytes else { return }
+    guard inStep >= stepBytes else { return }
     total += inStep
     Self.counter.increment(by: inStep)
     files.activity.withLock { [total] in $0 = "merging: \(total >> 20) MiB read" }
@@ -49,6 +52,9 @@ struct MergePace {
     let least = leastFreeBytes ?? min(DiskSpace.leastFreeBytes, free / Self.leastFreeShare)
     leastFreeBytes = least
     guard free >= least else { throw LogError.noSpace(file: files.log.path) }
+    stepBytes = max(
+      Self.leastStepBytes,
+      space.pressure == .ample ? min(bytesPerSecond, MergeRate.leastBytesPerSecond) / Self.stepsPerSecond : 0)
     // With tiering every byte is merged, and a disk that fills would stop producers altogether.
     let isBehind = files.tierPolicy?.isBehind(segmentCount: files.log.segmentCount, space: space) == true
     let expected = requiredBytesPerSecond * ((Duration(files.now - start) - Self.toleratedLag) / .seconds(1))

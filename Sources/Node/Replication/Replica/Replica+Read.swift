@@ -123,13 +123,13 @@ extension Replica: ReplicatedLog {
   package func batches(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) -> EventLoopFuture<[StoredRecords]> {
-    batches(of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: true)
+    spans(of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: true).map(\.batches)
   }
 
   package func loadedBatches(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
-  ) -> EventLoopFuture<[StoredRecords]> {
-    batches(of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: false)
+  ) -> EventLoopFuture<[StoredSpan]> {
+    spans(of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: false)
   }
 
   package func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool {
@@ -144,15 +144,17 @@ extension Replica: ReplicatedLog {
   }
 
   package func batches(of partition: PartitionNumber, in range: TimedRange) -> EventLoopFuture<[StoredRecords]> {
-    batches(
-      of: partition, from: range.offsets.lowerBound, maximumBytes: range.bytes, waitsForStore: true, readsAhead: false)
+    spans(
+      of: partition, from: range.offsets.lowerBound, maximumBytes: range.bytes, waitsForStore: true, readsAhead: false
+    )
+    .map(\.batches)
   }
 
-  private func batches(
+  private func spans(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool, readsAhead: Bool = true
-  ) -> EventLoopFuture<[StoredRecords]> {
+  ) -> EventLoopFuture<[StoredSpan]> {
     noteReader()
-    let read: @Sendable () -> EventLoopFuture<[StoredRecords]> = { [self] in
+    let read: @Sendable () -> EventLoopFuture<[StoredSpan]> = { [self] in
       readLog(
         of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: waitsForStore, readsAhead: readsAhead)
     }
@@ -160,31 +162,31 @@ extension Replica: ReplicatedLog {
       return read()
     }
     return current.flatMap { [self] in
-      readTailCache(of: partition, from: offset, maximumBytes: maximumBytes).map { eventLoop.makeSucceededFuture($0) }
-        ?? read()
+      readTailCache(of: partition, from: offset, maximumBytes: maximumBytes)
+        .map { eventLoop.makeSucceededFuture($0.map(StoredSpan.batch)) } ?? read()
     }
   }
 
   private func readLog(
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int, waitsForStore: Bool, readsAhead: Bool
-  ) -> EventLoopFuture<[StoredRecords]> {
+  ) -> EventLoopFuture<[StoredSpan]> {
     guard let extent = extent(of: partition, .readUncommitted), partition != .log || extent.contains(offset) else {
       return eventLoop.makeSucceededFuture([])
     }
     // The disk may make a read wait: never on the loop.
     return remote.read(waits: waitsForStore) { [log, remote] in
-      var batches: [StoredRecords] = []
+      var batches: [StoredSpan] = []
       defer {
         if readsAhead { remote.readAhead(partition, from: batches.last?.nextOffset ?? offset, readBytes: maximumBytes) }
       }
       batches =
         partition == .log
-        ? try log.read(from: offset, maximumBytes: maximumBytes).readable(before: extent.end)
-        : try log.read(partition, from: offset, maximumBytes: maximumBytes).readable(before: extent.end)
+        ? try log.read(from: offset, maximumBytes: maximumBytes).readable(before: extent.end).map(StoredSpan.batch)
+        : [StoredSpan](try log.readJoined(partition, from: offset, maximumBytes: maximumBytes), before: extent.end)
       return batches
     }.flatMapErrorThrowing { error in
       if PlantedTierFault.missingObjectIsAHole.isPlanted, case LogError.remoteUnavailable = error, partition != .log {
-        return [.topic(TopicBatch(covering: offset..<offset.advanced(by: 1), leaderEpoch: 0))]
+        return [.batch(.topic(TopicBatch(covering: offset..<offset.advanced(by: 1), leaderEpoch: 0)))]
       }
       // Retention may have removed it meanwhile.
       let isKept = self.extent(of: partition, .readUncommitted)?.contains(offset) == true

@@ -59,44 +59,51 @@ extension Log {
     }
   }
 
-  /// Batches that end behind `offset`, and the offset up to which the files were searched; nil when no file covers `offset`.
+  /// Passes verified blocks to `take`, from the one that holds `offset` on, until it has about `maximumBytes` of batches.
+  ///
+  /// - Parameter take: also gets how many more bytes are wanted, and returns the size of the batches that end behind `offset`.
+  /// - Returns: the offset up to which the files were searched; nil when no file covers `offset`.
   func readMerged(
-    _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog
-  ) throws(LogError) -> (batches: [MergedBatch.Contents], end: Offset)? {
-    var (found, bytes, next) = ([MergedBatch.Contents](), 0, offset)
+    _ partition: PartitionNumber, from offset: Offset, maximumBytes: Int, in catalog: MergedCatalog,
+    take: (_ blocks: inout ByteBuffer, _ space: Int) throws -> Int
+  ) throws(LogError) -> Offset? {
+    var bytes = 0
+    var next = offset
     var cursor = RunCursor(partition, from: offset, in: catalog, of: merged)
+    var isFull: Bool { bytes > 0 && bytes >= maximumBytes }
     do throws(LogError) {
-      while let run = try cursor.next() {
+      while !isFull, let run = try cursor.next() {
         if next == offset { prefetch(run, before: cursor, maximumBytes: maximumBytes) }
-        let wantsMore = try forEachBatch(of: run, from: offset) { block in
-          // The next read would have to take a block again that only partly fits.
-          bytes < Self.leastBytesForWholeBlocks || bytes + Int(block.bytes) <= maximumBytes
-        } _: { batch in
-          bytes += batch.buffer.readableBytes
-          if found.isEmpty || bytes <= maximumBytes { found.append(batch.contents) }
-          return bytes < maximumBytes
+        let isFinished = try reading(run) { (reader) throws(LogError) in
+          var blocks = try reader.blocks(of: run.stored).drop { $0.nextOffset <= offset }
+          while let first = blocks.first {
+            let space = maximumBytes - bytes
+            // The next read would have to take a block again that only partly fits.
+            guard !isFull, bytes < Self.leastBytesForWholeBlocks || Int(first.bytes) <= space else { return false }
+            // The cache of object storage may have one block and lack the next.
+            var read = try reader.read(from: &blocks, of: run.stored, maximumBytes: run.isIndexed ? 0 : space)
+            do { bytes += try take(&read, space) } catch { throw reader.file.damaged(at: first.position, "\(error)") }
+          }
+          return true
         }
         next = run.stored.run.offsets.upperBound
-        guard wantsMore else { break }
+        guard isFinished else { break }
       }
     } catch {
       // Return the batches that precede the damage or are cached; the next read reports the rest.
-      guard !found.isEmpty else { throw error }
+      guard bytes > 0 else { throw error }
     }
-    return found.isEmpty && next == offset ? nil : (found, next)
+    return bytes == 0 && next == offset ? nil : next
   }
 
   /// A read that has this much ends before a block that does not fit.
   private static let leastBytesForWholeBlocks = 256 << 10
 
-  private func forEachBatch(
-    of run: LocatedRun, from offset: Offset, while isWanted: (Block) -> Bool, _ body: (MergedBatch) -> Bool
-  ) throws(LogError) -> Bool {
-    do throws(LogError) {
-      return try merged.reading(run) { (reader) throws(LogError) in
-        try reader.forEachBatch(of: run.stored, from: offset, while: isWanted, body)
-      }
-    } catch { throw error.isTemporary ? error : .elsewhere(why: "its copy of \(run.file.name) cannot be read") }
+  private func reading(_ run: LocatedRun, _ body: (MergedFileReader) throws(LogError) -> Bool) throws(LogError) -> Bool
+  {
+    do throws(LogError) { return try merged.reading(run, body) } catch {
+      throw error.isTemporary ? error : .elsewhere(why: "its copy of \(run.file.name) cannot be read")
+    }
   }
 
   /// Each stays open meanwhile, and a node has few descriptors to spare.

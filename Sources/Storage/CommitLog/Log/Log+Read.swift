@@ -5,10 +5,17 @@ extension Log {
   /// least. Their checksums are verified. The last offset of the log plus one is out of range.
   package func read(from offset: Offset, maximumBytes: Int) throws(LogError) -> [RecordBatch] {
     try withCatalog { (catalog) throws(LogError) in
-      guard let found = try readMerged(.log, from: offset, maximumBytes: maximumBytes, in: catalog) else {
-        return try read(.offset(offset), maximumBytes: maximumBytes)
+      var found: [RecordBatch] = []
+      let end = try readMerged(.log, from: offset, maximumBytes: maximumBytes, in: catalog) { blocks, space in
+        var bytes = 0
+        for merged in try MergedBatch.decode(block: blocks, of: .log, isVerified: true) {
+          guard case .log(let batch) = merged.contents, batch.nextOffset > offset else { continue }
+          bytes += batch.byteCount
+          if found.isEmpty || bytes <= space { found.append(batch) }
+        }
+        return bytes
       }
-      return found.batches.compactMap { if case .log(let batch) = $0 { batch } else { nil } }
+      return end == nil ? try read(.offset(offset), maximumBytes: maximumBytes) : found
     }
   }
 

@@ -187,8 +187,12 @@ extension LogState {
     let length = UInt64(configuration.zeroedAheadBytes)
     let next = run.end.advanced(by: SyncMark.bytes)
     guard next > written, run.end.rawValue - end.rawValue <= length / Self.smallWritesAhead else { return run.end }
-    return FilePosition(min(run.end.rawValue + length, allocated.rawValue))
+    let stretch = min(length, max(run.end.rawValue, UInt64(Self.leastZeroedBytes)))
+    return FilePosition(min(run.end.rawValue + stretch, allocated.rawValue))
   }
+
+  /// The stretch grows with the segment from this size, because a segment that is ended by time may get only a few records.
+  static let leastZeroedBytes = 64 << 10
 
   /// A write is small when as many of its size fit the stretch that is zeroed ahead. So a batch of 64 KiB is, with what it has
   /// beside its records: it begins and ends within blocks, and into new ones takes a fifth longer than whole blocks would.
@@ -385,6 +389,7 @@ extension LogState {
     }
     failure = .closed
     lock = nil
+    reservedInodes = []
     directAppender = nil
   }
 }

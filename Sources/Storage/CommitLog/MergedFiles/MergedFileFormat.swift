@@ -102,6 +102,12 @@ struct MergedBatch {
     }
   }
 
+  /// Takes the batches of a topic out of blocks whose checksums are verified. ``MergedFileWriter`` has verified their own.
+  static func join(_ blocks: inout ByteBuffer) throws(TopicBatchError) -> JoinedBatches? {
+    try JoinedBatches(
+      joining: exchange(&blocks, with: ByteBuffer()), prefixBytes: MemoryLayout<Int64>.size, isVerified: true)
+  }
+
   static func decode(block: ByteBuffer, of partition: PartitionNumber, isVerified: Bool) throws -> [MergedBatch] {
     var bytes = block
     var batches: [MergedBatch] = []
@@ -123,6 +129,8 @@ struct MergedFileReader {
   static let magic: UInt32 = 0x01_47_4C_50
   /// The number of runs, the shard, and the magic number.
   static let trailerBytes = 12
+  /// Blocks are read together up to this size, which the processor's cache still holds when they are verified.
+  private static let largestReadBytes = 1 << 20
 
   let file: any File
 
@@ -158,24 +166,47 @@ struct MergedFileReader {
 
   /// Calls `body` with the batches that end behind `offset`, until it returns false.
   ///
-  /// - Parameter isWanted: is asked before each block is read, and ends the reading by returning false.
   /// - Returns: whether the end of the run was reached.
   @discardableResult
-  func forEachBatch(
-    of stored: StoredRun, from offset: Offset, while isWanted: (Block) -> Bool = { _ in true },
-    _ body: (MergedBatch) -> Bool
-  ) throws(LogError) -> Bool {
+  func forEachBatch(of stored: StoredRun, from offset: Offset, _ body: (MergedBatch) -> Bool) throws(LogError) -> Bool {
     for block in try blocks(of: stored) where block.nextOffset > offset {
-      guard isWanted(block) else { return false }
-      let range = FileRange(file: file, position: block.position, count: Int(block.bytes))
-      // A reader at the start of a run usually comes from the run before.
-      range.load(readingAheadTo: stored.end, isSequential: block.position == stored.position)
+      load(Int(block.bytes), from: block, of: stored)
       for batch in try batches(in: block, of: stored.run.partition, trustsBlock: true)
       where batch.offsets.upperBound > offset {
         guard body(batch) else { return false }
       }
     }
     return true
+  }
+
+  /// Reads and verifies the first of the blocks, and with it those that fit in `maximumBytes`. It removes them from `blocks`, and
+  /// ends before one that is damaged.
+  func read(
+    from blocks: inout ArraySlice<Block>, of stored: StoredRun, maximumBytes: Int
+  ) throws(LogError) -> ByteBuffer {
+    let first = blocks.removeFirst()
+    let limit = first.position + UInt64(max(0, min(maximumBytes, Self.largestReadBytes)))
+    let others = blocks.prefix { $0.position + UInt64($0.bytes) <= limit }
+    let count = others.reduce(Int(first.bytes)) { $0 + Int($1.bytes) }
+    load(count, from: first, of: stored)
+    if !others.isEmpty, var bytes = try? file.read(at: first.position, count: count) {
+      let sound = ([first] + others).prefix { block in
+        bytes.getSlice(at: bytes.readerIndex + Int(block.position - first.position), length: Int(block.bytes))
+          .map(CRC32C.checksum) == block.checksum
+      }
+      if let last = sound.last {
+        blocks.removeFirst(sound.count - 1)
+        bytes.moveWriterIndex(to: bytes.readerIndex + Int(last.position - first.position) + Int(last.bytes))
+        return bytes
+      }
+    }
+    return try file.read(at: first.position, count: Int(first.bytes), checksum: first.checksum)
+  }
+
+  private func load(_ count: Int, from block: Block, of stored: StoredRun) {
+    // A reader at the start of a run usually comes from the run before.
+    FileRange(file: file, position: block.position, count: count)
+      .load(readingAheadTo: stored.end, isSequential: block.position == stored.position)
   }
 
   /// The first batch of the run that was appended at `time` or later, found with few reads.

@@ -37,11 +37,23 @@ struct Merger {
     var bytes: UInt32
   }
 
+  private struct StoreInput {
+    let file: any File
+    let end: UInt64
+    let pages: CachedPages?
+
+    init(_ store: Store, to end: FilePosition) {
+      file = store.file
+      self.end = end.rawValue
+      pages = (store.file as? DiskFile)?.cachedPages(length: Int(end.rawValue))
+    }
+  }
+
   private let log: Log
   private let point: MergePoint
   private let catalog: MergedCatalog
   private let pace: Pace
-  private var stores: [Store] = []
+  private var stores: [StoreInput] = []
   /// As far as ``run(keys:spareBytes:)`` has come.
   private(set) var growth = MergeGrowth()
 
@@ -197,7 +209,7 @@ struct Merger {
       try pace(batch.buffer.readableBytes)
       if batch.offsets.overlaps(offsets) { try body(batch) }
     }
-    for location in input.locations { try pass(read(location, of: input.run.partition)) }
+    try forEachBatch(at: input.locations, of: input.run.partition, pass)
     guard let (file, stored) = input.stored, stored.run.bytes > 0 else { return }
     let blocks = try log.merged.reading(file) { (reader) throws(LogError) in try reader.blocks(of: stored) }
     for block in blocks where block.nextOffset > offsets.lowerBound {
@@ -208,12 +220,26 @@ struct Merger {
     }
   }
 
-  private func read(_ location: RawLocation, of partition: PartitionNumber) throws -> MergedBatch {
-    var bytes = try stores[Int(location.store)].file.read(at: UInt64(location.position), count: Int(location.bytes))
-    let contents: MergedBatch.Contents =
-      try partition == .log
-      ? .log(RecordBatch(decoding: &bytes)) : .topic(TopicParts.Part(decoding: &bytes, at: 0).batch)
-    return MergedBatch(contents: contents, appendTime: location.time)
+  private func forEachBatch(
+    at locations: [RawLocation], of partition: PartitionNumber, _ body: (MergedBatch) throws -> Void
+  ) throws {
+    var pages: CachedPages.Reader?
+    var bytes = ByteBuffer()
+    for (number, location) in locations.enumerated() {
+      let position = UInt64(location.position)
+      let count = Int(location.bytes)
+      if number == 0 || location.store != locations[number - 1].store {
+        pages = stores[Int(location.store)].pages?.reader(to: stores[Int(location.store)].end)
+      }
+      if number + 1 < locations.count { pages?.prefetch(at: UInt64(locations[number + 1].position), count: count) }
+      if count >= BatchJoiner.leastUnjoinedBytes || pages?.read(at: position, count: count, into: &bytes) != true {
+        bytes = try stores[Int(location.store)].file.read(at: position, count: count)
+      }
+      let contents: MergedBatch.Contents =
+        try partition == .log
+        ? .log(RecordBatch(decoding: &bytes)) : .topic(TopicParts.Part(decoding: &bytes, at: 0).batch)
+      try body(MergedBatch(contents: contents, appendTime: location.time))
+    }
   }
 
   private func directory(of file: MergedFile) throws -> RunDirectory {
@@ -274,7 +300,7 @@ struct Merger {
         }
       }
       guard next > first else { throw store.damaged(at: cursor.position, "entry \(next) cannot be read") }
-      stores.append(store)
+      stores.append(StoreInput(store, to: cursor.position))
     }
     return complete + inputs.values
   }

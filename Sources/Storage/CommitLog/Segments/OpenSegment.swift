@@ -58,6 +58,7 @@ final class SegmentCache: Sendable {
   private let segments = Mutex<[Segment]>([])
   /// Segments hold this and not the cache, which holds them.
   let rebuilds = IndexRebuilds()
+  let mapped = MappedStores()
 
   func used(_ segment: Segment) {
     let evicted: Segment? = segments.withLock { segments in
@@ -75,5 +76,7 @@ final class SegmentCache: Sendable {
 
   func forget(_ segment: Segment) {
     segments.withLock { $0.removeAll { $0 === segment } }
+    // Its space must be free once it is removed, and it does not say which file it had.
+    mapped.releaseAll()
   }
 }

@@ -94,6 +94,8 @@ package final class DiskFile: File {
     return bytes
   }
 
+  func cachedPages(length: Int) -> CachedPages? { CachedPages(descriptor: descriptor, length: length) }
+
   package func evict() { posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) }
 
   package func size() throws(LogError) -> UInt64 {

@@ -19,6 +19,9 @@ package struct Aborts: Hashable, Sendable {
   /// Whether every abort is remembered whose marker lies at this offset or later.
   package func isComplete(from offset: Offset) -> Bool { horizon <= offset }
 
+  /// Whether nothing at this offset or later was aborted.
+  package func isEmpty(from offset: Offset) -> Bool { ranges.isEmpty && isComplete(from: offset) }
+
   package func contains(_ offset: Offset, of producer: Int64) -> Bool {
     guard let ranges = ranges[producer] else { return false }
     let index = ranges.sortedIndex { $0.upperBound <= offset }

@@ -1,4 +1,5 @@
 import Authorization
+import Basics
 import Broker
 import KafkaProtocol
 import LogFormat
@@ -36,8 +37,8 @@ final class FetchCall {
 
     init(offset: Offset, maximumBytes: Int) { (self.offset, self.maximumBytes) = (offset, maximumBytes) }
 
-    fileprivate var planned: FetchPlan<StoredRecords>.Partition {
-      var planned = FetchPlan<StoredRecords>.Partition(from: offset, maximumBytes: maximumBytes)
+    fileprivate var planned: FetchPlan<StoredSpan>.Partition {
+      var planned = FetchPlan<StoredSpan>.Partition(from: offset, maximumBytes: maximumBytes)
       planned.isDone = partition == nil || isThrottled
       return planned
     }
@@ -58,7 +59,7 @@ final class FetchCall {
   /// Why the log has given up on the session's quiet partitions.
   private var sessionFailure: KafkaFailure?
   private var sources: [Source]
-  private var plan: FetchPlan<StoredRecords>
+  private var plan: FetchPlan<StoredSpan>
   private let handlers: KafkaHandlers
   private let call: KafkaCall
   private var state = State.reading
@@ -68,7 +69,7 @@ final class FetchCall {
   private var converted: [Int: ByteBuffer] = [:]
   private let reader: BacklogReader
   private lazy var backlog = BacklogRequest(of: reader) { [weak self] in self?.resume($0) }
-  private var timer: Scheduled<Void>?
+  private var timer: LoopTimer?
   private var staysAtLaggingNode = false
   /// Counts the batches until the answer is the connection's to count. It is made for the first read.
   private var hold: MemoryHold?
@@ -105,7 +106,7 @@ final class FetchCall {
       }
       if call.isDraining { plan.expire() }
       if request.maximumWaitMilliseconds > 0 {
-        timer = call.eventLoop.assumeIsolated().scheduleTask(
+        timer = call.eventLoop.startTimer(
           in: .milliseconds(Int64(request.maximumWaitMilliseconds))
         ) { self.expire() }
       }
@@ -288,7 +289,7 @@ final class FetchCall {
         let bytes = cached?.reduce(0) { $0 + $1.byteCount } ?? max(maximumBytes, Self.leastReadBytes)
         guard reserve(bytes) else { return plan.bytes > 0 ? answer() : waitForMemory(bytes) }
         if let cached {
-          add(cached)
+          add(cached.map(StoredSpan.batch))
           continue
         }
         hasWaited = true
@@ -297,7 +298,7 @@ final class FetchCall {
           switch outcome {
           case .batches(let batches):
             self.plan.resume(index)
-            self.add(batches)
+            self.add(self.gaps.splitting(batches).prefix(reaching: maximumBytes))
           case .postponed: break
           case .failed(let error): self.refuse(index, KafkaFailure(.storageError, "\(error)"))
           }
@@ -312,7 +313,8 @@ final class FetchCall {
       after: handlers.environment.now - call.began, maximumWait: .milliseconds(Int64(request.maximumWaitMilliseconds)))
   }
 
-  private func add(_ batches: [StoredRecords]) {
+  private func add(_ batches: [StoredSpan]) {
+    let gaps = gaps
     plan.add(batches.map { ($0, gaps.bytes(of: $0), $0.nextOffset) })
   }
 
@@ -402,7 +404,7 @@ final class FetchCall {
     }
     staysAtLaggingNode = true
     timer?.cancel()
-    timer = call.eventLoop.assumeIsolated().scheduleTask(in: Self.waitWhileLagging) {
+    timer = call.eventLoop.startTimer(in: Self.waitWhileLagging) {
       for index in self.sources.indices { self.stopWatching(index) }
       self.expire()
     }
@@ -574,9 +576,9 @@ final class FetchCall {
   private func convert(_ next: @escaping () -> Void) {
     let isOld = call.header.version < FetchRequest.firstVersionWithBatches
     let jobs = sources.indices.filter { index in
-      plan.partitions[index].batches.first.map { isOld || $0.needsConversion } ?? false
+      plan.partitions[index].batches.first.map { isOld || $0.batch?.needsConversion == true } ?? false
     }
-    .map { (index: $0, batches: plan.partitions[$0].batches, offset: sources[$0].offset) }
+    .map { (index: $0, batches: plan.partitions[$0].batches.batches, offset: sources[$0].offset) }
     guard !jobs.isEmpty else { return next() }
     hold?.note(plan.bytes + Self.leastReadBytes, for: call.caller.user, madeProgress: true)
     handlers.broker.gate.decompressions.run(for: call.caller.user, holding: plan.bytes) {

@@ -28,18 +28,27 @@ enum FetchGaps {
 
   /// Returns the size that ``FetchPlan`` counts. A gap that some clients cannot pass counts as nothing, so that the request looks for a
   /// record and waits for one. Such a client would otherwise ask again at once, for ever.
-  func bytes(of stored: StoredRecords) -> Int {
-    switch self {
+  func bytes(of span: StoredSpan) -> Int {
+    guard let stored = span.batch else { return span.byteCount }
+    return switch self {
     case .markerAtEnd: stored.byteCount
     case .markerBeforeStart: stored.batchOfTopic?.count == 0 ? 0 : stored.byteCount
     case .unmarked: stored.isHidden ? 0 : stored.byteCount
     }
   }
 
+  /// Joined batches may have markers, which count as gaps for the oldest versions.
+  func splitting(_ read: [StoredSpan]) -> [StoredSpan] { self == .unmarked ? read.batches.map(StoredSpan.batch) : read }
+
   /// Returns the batches to send for those that were read from `start` on.
-  func batches(for read: [StoredRecords], from start: Offset) -> [ByteBuffer] {
-    var batches = read.compactMap { stored in stored.batchOfTopic.flatMap { $0.count > 0 ? $0.buffer : nil } }
-    guard let gap = read.last?.batchOfTopic, gap.count == 0 else { return batches }
+  func batches(for read: [StoredSpan], from start: Offset) -> [ByteBuffer] {
+    var batches = read.compactMap { span in
+      switch span {
+      case .joined(let batches): batches.buffer
+      case .batch(let stored): stored.batchOfTopic.flatMap { $0.count > 0 ? $0.buffer : nil }
+      }
+    }
+    guard let gap = read.last?.batch?.batchOfTopic, gap.count == 0 else { return batches }
     switch self {
     case .markerAtEnd: batches.append(gap.replacedByMarker(at: Offset(gap.nextOffset.rawValue - 1)).buffer)
     case .markerBeforeStart where batches.isEmpty:

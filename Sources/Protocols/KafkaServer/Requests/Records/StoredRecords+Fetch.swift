@@ -24,11 +24,14 @@ extension [StoredRecords] {
     capacity -= bytes.readableBytes
     return bytes
   }
+}
 
+extension [StoredSpan] {
   /// Clients drop a producer's records from such an offset up to its next marker, and expect each transaction once.
   var abortedTransactions: [FetchRequest.AbortedTransaction] {
+    guard contains(where: { if case .batch(.aborted) = $0 { true } else { false } }) else { return [] }
     var (listed, open): ([FetchRequest.AbortedTransaction], Set<Int64>) = ([], [])
-    for stored in self {
+    for stored in batches {
       if case .aborted(let batch) = stored, let producer = batch.producer?.id, open.insert(producer).inserted {
         listed.append(.with { ($0.producer, $0.firstOffset) = (producer, Int64(batch.baseOffset.rawValue)) })
       } else if !open.isEmpty, case .topic(let batch) = stored, let marker = batch.marker {
