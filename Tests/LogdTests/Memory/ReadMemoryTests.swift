@@ -49,6 +49,29 @@ import Testing
     }
   }
 
+  @Test func `A topic remembers the largest batch that was read of it`() async throws {
+    try await ReplicaTests().withReplica { replica in
+      let gate = Self.makeGate(bytes: 1 << 20)
+      let sizes = replica.eventLoop.makePromise(of: [Int?].self)
+      try await replica.eventLoop.submit {
+        let partition = Broker(log: replica, cluster: replica, gate: gate, logger: .silent).catalog.logPartition
+        let caller = Caller(identity: nil, address: nil)
+        let session = try ReadSession(partition, of: "log", atEnd: .tail, for: caller, gate: gate) {}
+        #expect(partition.counters?.largestBatchBytes == nil)
+        func poll() {
+          guard let outcome = session.poll(from: Offset(0), maximumBytes: 1, wake: { poll() }) else { return }
+          guard case .batches(let batches) = outcome else { return sizes.succeed([nil, 0]) }
+          partition.counters?.noteBatch(bytes: 1)
+          sizes.succeed([partition.counters?.largestBatchBytes, batches[0].byteCount])
+        }
+        poll()
+        partition.append(.record(ByteBuffer(string: "small"))) { _ in }
+      }.get()
+      let found = try await sizes.futureResult.get()
+      #expect(found[0] == found[1])
+    }
+  }
+
   @Test func `A connection counts an answer from before its write until the socket has taken it`() throws {
     let memory = Self.makeGate(bytes: 1 << 20).memory
     let channel = EmbeddedChannel(handler: HeldBytesHandler())

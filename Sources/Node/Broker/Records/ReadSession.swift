@@ -196,8 +196,10 @@ package final class ReadSession {
 
   private var heldBytes: Int { max(batchBytes + windowBytes, promisedBytes) }
 
-  /// The disk gives a whole batch however little is asked for, and its size is not known before.
+  /// The disk gives a whole batch however little is asked for, and its size is not known before. To reserve the topic's
+  /// limit for every read would let a few readers of small records fill the budget, and have other clients ended.
   private var largestReadBytes: Int {
+    if let seen = partition.counters?.largestBatchBytes { return max(ConsumeLimits.maximumBytes, seen) }
     let setting = partition.log.topics?.topic(of: partition.number)?.settings.maximumBatchBytes
     return max(ConsumeLimits.maximumBytes, partition.log.batchLimits.raised(to: setting).maximumBatchBytes)
   }
@@ -210,6 +212,7 @@ package final class ReadSession {
 
   private func count(_ batches: [StoredRecords]) {
     batchBytes = batches.reduce(0) { $0 + $1.byteCount }
+    if let largest = batches.lazy.map(\.byteCount).max() { partition.counters?.noteBatch(bytes: largest) }
     windowBytes = batches.contains(where: \.isCompressed) ? RecordWindow.maximumBytes : 0
   }
 

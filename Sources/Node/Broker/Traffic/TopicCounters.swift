@@ -17,6 +17,15 @@ package final class TopicCounters: Sendable {
   private let recordsOut = Atomic<UInt64>(0)
   private let bytesOut = Atomic<UInt64>(0)
   private let refusals = Mutex<[RefusalCause: UInt64]>([:])
+  private let largestBatch = Atomic(0)
+
+  /// The size of the largest batch that a ``ReadSession`` has had, or nil before the first.
+  var largestBatchBytes: Int? {
+    let bytes = largestBatch.load(ordering: .relaxed)
+    return bytes > 0 ? bytes : nil
+  }
+
+  func noteBatch(bytes: Int) { largestBatch.max(bytes, ordering: .relaxed) }
 
   package var totals: Totals {
     Totals(
