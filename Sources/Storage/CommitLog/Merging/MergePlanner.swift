@@ -693,7 +693,10 @@ package struct MergePlanner {
       if isRequired || Self.isWorthMerging(waste, of: all, under: pressure) {
         storedCount += file.isStored ? 1 : 0
         if !file.isStored || storedCount <= Self.storedFilesAtOnce { groups.append([index]) }
-      } else if file.file.bytes < smallBytes, tally.jobRangeCount <= MergeJob.maximumJobRanges / Self.smallFiles {
+      } else if file.file.bytes < smallBytes, tally.growing.isEmpty,
+        tally.jobRangeCount <= MergeJob.maximumJobRanges / Self.smallFiles
+      {
+        // Runs that grow would be compacted with those of the other files.
         // A file that was cut for its many ranges of jobs stays so until they are gone.
         // Sizes within a factor of eight: a byte is then written again only a few times.
         small[[Int(file.file.retentionClass.rawValue), file.file.bytes.leadingZeroBitCount / 3], default: []].append(
