@@ -97,6 +97,7 @@ struct JSONInputTests {
       ("{\"value\":\"a\" // note\n}", "line 1, column 14: JSON has no comments"),
       ("{}}", "line 1, column 3: this bracket closes nothing"), ("[[{}]]", "line 1, column 2: an array is within"),
       ("`{}`", "line 1, column 1: a Markdown fence has"), ("{'value':'a'}", "line 1, column 2: a single quote is not"),
+      ("{\"headers\":[,]}", "line 1, column 13: ',' is not valid JSON here"),
       ("{value:1}", "line 1, column 2: 'v' is not valid JSON here: put names"),
       ("{\"value\":“a”}", "line 1, column 10: '“' is not valid JSON here"),
       ("{}\n{\"value\":\"a}\n{}", "line 2, column 13: a string is still open"),

@@ -177,6 +177,7 @@ struct JSONSplitter {
       if self.previous == ",", let comma = self.record.bytes.lastIndex(of: UInt8(ascii: ",")) {
         self.record.bytes[comma] = UInt8(ascii: " ")
       }
+    case "," where self.previous == "[" || self.previous == "{": throw self.error(.unexpected(scalar))
     case ":", ",": break
     case "#", "/": throw self.error(.unexpected(scalar))
     case "{":
