@@ -19,6 +19,8 @@ COUNTER = pathlib.Path(__file__).parents[3] / "Benchmarks/CAllocationCounter"
 PARTITIONS = 100
 BATCH = clients.topic_batch([os.urandom(1000)], codec=0)
 
+pytestmark = pytest.mark.skipif("ASAN_OPTIONS" in os.environ, reason="sanitizers replace the allocator too")
+
 
 class Server:
     def __init__(self, node, counts):
