@@ -61,8 +61,13 @@ def is_starting(error: Exception) -> bool:
 
 
 def free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+    """Leaves each port in TIME_WAIT. For a minute the kernel then picks it for nobody, but a server can still ask for it."""
+    ports = []
+    for _ in range(count):
+        with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()):
+            server.accept()[0].close()
+            ports.append(server.getsockname()[1])
+    return ports
 
 
 def fixed_ports(nodes: int) -> list[dict[str, int]]:
