@@ -6,7 +6,7 @@ import Testing
 @testable import LogFormat
 @testable import ReplicatedState
 
-/// What the tables keep beside their rows, so that they need not search them.
+/// The indexes that the tables keep beside their rows, so that they need not search them.
 @Suite struct TableIndexTests {
   private final class Tally: Sendable {
     let comparisons = Mutex(0)

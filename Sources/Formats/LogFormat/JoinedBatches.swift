@@ -3,7 +3,7 @@ package import NIOCore
 /// One or more well-formed batches of a partition in one buffer, as a Fetch sends them. A backlog of small batches passes through
 /// the server in these, so that only the thread that reads them does work for each batch.
 package struct JoinedBatches: Sequence, Hashable, Sendable {
-  /// What the headers of some batches add up to.
+  /// The totals of the headers of some batches.
   struct Totals: Hashable {
     var byteCount = 0
     var recordCount = 0

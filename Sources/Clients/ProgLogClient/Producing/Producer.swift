@@ -36,7 +36,7 @@ public final class Producer: Sendable {
   /// - Parameter values: at least one.
   /// - Returns: a promise for each record that was queued, and at least one.
   package func send(prefixOf values: ArraySlice<[UInt8]>) async throws -> [Acknowledgement] {
-    try await self.sender.send(prefixOf: values, bytes: { $0.count }) { queue, value, now in queue.add(value, at: now) }
+    try await self.sender.send(prefixOf: values, bytes: \.count) { queue, value, now in queue.add(value, at: now) }
   }
 
   /// Sends the last batch without waiting for more records, and waits until all records queued so far have been

@@ -52,7 +52,7 @@ public final class TopicProducer: Sendable {
   ) async throws -> [TopicAcknowledgement] {
     let count = records.contains { $0.partition == nil } ? try await self.client.partitionCount(of: topic) : 0
     var partitions: [Int] = []
-    let acknowledgements = try await self.sender.send(prefixOf: records, bytes: { $0.record.byteCount }) {
+    let acknowledgements = try await self.sender.send(prefixOf: records, bytes: \.record.byteCount) {
       queue, item, now in
       let partition = item.partition ?? item.record.key.map { Partitioner.index(of: $0, among: count) }
       let added = queue.add(item.record, to: topic, partition.map { .partition($0) } ?? .any(of: count), at: now)

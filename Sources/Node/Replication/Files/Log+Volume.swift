@@ -1,7 +1,7 @@
 import CommitLog
 import Glibc
 
-/// What `statvfs` says about a file system, as far as a log can use it.
+/// The space that `statvfs` reports for a file system, as far as a log can use it.
 struct VolumeSpace {
   /// Sizes are cut to 1 PiB, so that sums and products of them cannot overflow. Amazon EFS reports 8 EiB.
   static let largestBytes: UInt64 = 1 << 50

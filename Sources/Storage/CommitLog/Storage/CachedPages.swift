@@ -14,7 +14,7 @@ final class CachedPages: Sendable {
   /// The processor notices by itself that a longer copy goes on.
   private static let prefetchedBytes = 1 << 10
 
-  /// What the kernel has said of a stretch, from its start to `end`.
+  /// The kernel's answer for a stretch, from its start to `end`.
   private struct Answer {
     var end: UInt64 = 0
     var isCached = false

@@ -156,7 +156,7 @@ final class ProduceCall {
       if progress.response.topics.count == topicIndex {
         progress.response.topics.append(topic.map { partition in .with { $0.index = partition.index } })
       }
-      // What has been checked for one partition holds for the topic's others, until other work has run.
+      // The checks of one partition hold for the topic's others, until other work has run.
       var admitted: (numbers: Topic.Partitions, rules: BatchRules)?
       for index in (topicIndex == firstTopic ? firstPartition : 0)..<topic.partitions.count {
         guard position - first < Self.batchesPerStep else {
