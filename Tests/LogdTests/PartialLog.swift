@@ -87,6 +87,10 @@ extension PartialLog {
     batches(of: partition, from: offset, maximumBytes: maximumBytes).map { $0.map(StoredSpan.batch) }
   }
 
+  func loadedBatches(of reads: [PartitionRead], totalBytes: Int) -> EventLoopFuture<[[StoredSpan]]> {
+    eventLoop.makeSucceededFuture([])
+  }
+
   func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool { false }
 
   func tiers(of partition: PartitionNumber) -> EventLoopFuture<TierOffsets?> { eventLoop.makeSucceededFuture(nil) }

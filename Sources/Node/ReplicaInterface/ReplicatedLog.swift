@@ -116,6 +116,10 @@ package protocol ReplicatedLog: AnyObject, Sendable {
     of partition: PartitionNumber, from offset: Offset, maximumBytes: Int
   ) -> EventLoopFuture<[StoredSpan]>
 
+  /// The same for several partitions, which must be neither compacted nor in object storage. It stops after the read that reaches
+  /// `totalBytes`, before one that fails, and when the disk is slow. So there may be fewer results than reads, or none.
+  func loadedBatches(of reads: [PartitionRead], totalBytes: Int) -> EventLoopFuture<[[StoredSpan]]>
+
   /// Whether reading there may need object storage.
   func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool
 

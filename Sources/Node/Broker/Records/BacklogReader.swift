@@ -13,7 +13,7 @@ package final class BacklogReader {
     /// Whether the last answer had records of the partition.
     let wasServed: Bool
 
-    package init(_ partition: Partition, at offset: Offset, maximumBytes: Int, wasServed: Bool) {
+    package init(_ partition: Partition, at offset: Offset, maximumBytes: Int, wasServed: Bool = false) {
       self.partition = partition
       self.offset = offset
       self.maximumBytes = maximumBytes
@@ -47,6 +47,10 @@ package final class BacklogReader {
       node.reads.extend(for: reader(of: partition), at: offset, to: end)
       return ahead.eventLoop.makeSucceededFuture(rest)
     }.nonisolated()
+  }
+
+  func hasReadAhead(_ position: Position) -> Bool {
+    node.reads.read(for: reader(of: position.partition), at: position.offset, now: node.environment.now) != nil
   }
 
   /// Begins the reads of the next requests, which put the partitions first that this answer has nothing of. Call it for each answer.

@@ -16,7 +16,16 @@ package final class BacklogRequest {
   /// The partitions of one request that wait for object storage. Many more would push each other out of the cache before they are read.
   private static let maximumLoads = 32
 
+  /// A switch to a reading thread and back costs as much as copying this. Partitions with less are read together.
+  private static let smallReadBytes = 128 << 10
+  /// Reads that share a thread's turn end once they have this much, or have been through so many partitions.
+  private static let gatheredBytes = 1 << 20
+  private static let gatheredPartitions = 64
+
   private let reader: BacklogReader
+  /// The batches of partitions whose turn in the request is about to come.
+  private var gathered: [Int: (offset: Offset, batches: [StoredSpan])] = [:]
+  private var wasSmall = false
   private let resume: ([Int]) -> Void
   private var loadCount = 0
   /// The partitions that are postponed until one of the loads ends.
@@ -37,13 +46,53 @@ package final class BacklogRequest {
     return true
   }
 
+  /// The memory that the next ``read(_:index:following:completion:)`` may need for other partitions.
+  package var extraBytes: Int { wasSmall || !gathered.isEmpty ? Self.gatheredBytes : 0 }
+
   /// If a load ends at once, the partition is resumed before `completion` runs. So the caller sets it aside before this call.
+  ///
+  /// - Parameter following: returns the partition with a later index, or nil if that will not be read.
   package func read(
-    _ partition: Partition, index: Int, from offset: Offset, maximumBytes: Int, completion: @escaping (Outcome) -> Void
+    _ wanted: BacklogReader.Position, index: Int, following: (Int) -> BacklogReader.Position?,
+    completion: @escaping (Outcome) -> Void
   ) {
-    reader.read(partition, from: offset, maximumBytes: maximumBytes).assumeIsolated().whenComplete { [self] result in
+    guard wasSmall, gathered[index] == nil, mayGather(wanted) else { return read(wanted, index: index, completion) }
+    let others = (index + 1..<index + Self.gatheredPartitions).compactMap { later in
+      following(later).flatMap { mayGather($0) ? (index: later, position: $0) : nil }
+    }
+    let all = [(index: index, position: wanted)] + others
+    let reads = all.map(\.position).map {
+      PartitionRead($0.partition.number, from: $0.offset, maximumBytes: $0.maximumBytes)
+    }
+    let results = wanted.partition.log.loadedBatches(of: reads, totalBytes: Self.gatheredBytes)
+    results.assumeIsolated().whenComplete { [self] result in
+      gathered = [:]
+      for (read, batches) in zip(all, (try? result.get()) ?? []) {
+        gathered[read.index] = (read.position.offset, batches)
+      }
+      // If it has failed, a read of its own finds out why.
+      read(wanted, index: index, completion)
+    }
+  }
+
+  private func mayGather(_ position: BacklogReader.Position) -> Bool {
+    position.partition.mayReadAhead(at: position.offset) && !reader.hasReadAhead(position)
+  }
+
+  private func batches(at wanted: BacklogReader.Position, index: Int) -> EventLoopFuture<[StoredSpan]> {
+    let partition = wanted.partition
+    guard let (offset, batches) = gathered.removeValue(forKey: index), offset == wanted.offset else {
+      return reader.read(partition, from: wanted.offset, maximumBytes: wanted.maximumBytes)
+    }
+    return partition.markingAborted(partition.log.environment.eventLoop.makeSucceededFuture(batches), from: offset)
+  }
+
+  private func read(_ wanted: BacklogReader.Position, index: Int, _ completion: @escaping (Outcome) -> Void) {
+    batches(at: wanted, index: index).assumeIsolated().whenComplete { [self] result in
       switch result {
-      case .success(let batches): completion(.batches(batches))
+      case .success(let batches):
+        wasSmall = batches.reduce(0) { $0 + $1.byteCount } < Self.smallReadBytes
+        completion(.batches(batches))
       case .failure(let miss as RemoteMiss):
         loadCount += 1
         miss.finished.assumeIsolated().whenComplete { [weak self] _ in self?.loadEnded(for: index) }

@@ -42,7 +42,10 @@ package struct Partition: Sendable {
 
   /// The same for a Fetch. It fails with ``RemoteMiss`` if the batches have to come from object storage first.
   func readLoaded(from offset: Offset, maximumBytes: Int) -> EventLoopFuture<[StoredSpan]> {
-    let read = log.loadedBatches(of: number, from: offset, maximumBytes: maximumBytes)
+    markingAborted(log.loadedBatches(of: number, from: offset, maximumBytes: maximumBytes), from: offset)
+  }
+
+  func markingAborted(_ read: EventLoopFuture<[StoredSpan]>, from offset: Offset) -> EventLoopFuture<[StoredSpan]> {
     guard hidesAborted else { return read }
     return read.flatMap { spans in
       areCommitted(spans, from: offset)

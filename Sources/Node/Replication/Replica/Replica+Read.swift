@@ -16,6 +16,8 @@ extension Replica: ReplicatedLog {
   private static let (outdatedPause, outdatedTimeout) = (TimeAmount.milliseconds(50), TimeAmount.seconds(2))
   /// While an index of timestamps is rebuilt from object storage, read-ahead is that of a consumer that takes this much at once.
   private static let rebuildReadBytes = 1 << 20
+  /// Reads of several partitions give their thread back after this time, which only a disk makes them reach.
+  private static let longestTurn = TimeAmount.milliseconds(5)
 
   package var termAsLeader: Term? { state.isLeader ? state.cluster.role.term : nil }
 
@@ -132,6 +134,23 @@ extension Replica: ReplicatedLog {
     spans(of: partition, from: offset, maximumBytes: maximumBytes, waitsForStore: false)
   }
 
+  package func loadedBatches(of reads: [PartitionRead], totalBytes: Int) -> EventLoopFuture<[[StoredSpan]]> {
+    noteReader()
+    let ends = reads.map { extent(of: $0.partition, .readUncommitted)?.end ?? $0.offset }
+    return environment.runBlocking { [log, environment] in
+      let deadline = environment.now + Self.longestTurn
+      var results: [[StoredSpan]] = []
+      var bytes = 0
+      for (read, end) in zip(reads, ends) {
+        guard let spans = try? log.spans(of: read, before: end), !spans.isEmpty else { break }
+        results.append(spans)
+        bytes = spans.reduce(bytes) { $0 + $1.byteCount }
+        guard bytes < totalBytes, environment.now < deadline else { break }
+      }
+      return results
+    }
+  }
+
   package func isStored(_ offset: Offset, of partition: PartitionNumber) -> Bool {
     log.merged.isStored(offset, of: partition)
   }
@@ -179,10 +198,8 @@ extension Replica: ReplicatedLog {
       defer {
         if readsAhead { remote.readAhead(partition, from: batches.last?.nextOffset ?? offset, readBytes: maximumBytes) }
       }
-      batches =
-        partition == .log
-        ? try log.read(from: offset, maximumBytes: maximumBytes).readable(before: extent.end).map(StoredSpan.batch)
-        : [StoredSpan](try log.readJoined(partition, from: offset, maximumBytes: maximumBytes), before: extent.end)
+      batches = try log.spans(
+        of: PartitionRead(partition, from: offset, maximumBytes: maximumBytes), before: extent.end)
       return batches
     }.flatMapErrorThrowing { error in
       if PlantedTierFault.missingObjectIsAHole.isPlanted, case LogError.remoteUnavailable = error, partition != .log {
@@ -344,6 +361,17 @@ extension Replica {
 }
 
 // No reader may see what is flushed but not yet committed.
+
+extension Log {
+  fileprivate func spans(of wanted: PartitionRead, before end: Offset) throws(LogError) -> [StoredSpan] {
+    guard wanted.partition != .log else {
+      return try read(from: wanted.offset, maximumBytes: wanted.maximumBytes).readable(before: end).map(
+        StoredSpan.batch)
+    }
+    return [StoredSpan](
+      try readJoined(wanted.partition, from: wanted.offset, maximumBytes: wanted.maximumBytes), before: end)
+  }
+}
 
 extension [RecordBatch] {
   /// Without the entries that hold no records of `log`.

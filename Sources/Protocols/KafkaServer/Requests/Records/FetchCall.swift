@@ -286,7 +286,8 @@ final class FetchCall {
           continue
         }
         // The disk gives a whole batch however little is asked for.
-        let bytes = cached?.reduce(0) { $0 + $1.byteCount } ?? max(maximumBytes, Self.leastReadBytes)
+        let bytes =
+          cached?.reduce(0) { $0 + $1.byteCount } ?? max(maximumBytes, Self.leastReadBytes) + backlog.extraBytes
         guard reserve(bytes) else { return plan.bytes > 0 ? answer() : waitForMemory(bytes) }
         if let cached {
           add(cached.map(StoredSpan.batch))
@@ -294,7 +295,8 @@ final class FetchCall {
         }
         hasWaited = true
         plan.postpone(index)
-        return backlog.read(partition, index: index, from: next, maximumBytes: maximumBytes) { outcome in
+        let wanted = BacklogReader.Position(partition, at: next, maximumBytes: maximumBytes)
+        return backlog.read(wanted, index: index, following: unread) { outcome in
           switch outcome {
           case .batches(let batches):
             self.plan.resume(index)
@@ -306,6 +308,14 @@ final class FetchCall {
         }
       }
     }
+  }
+
+  private func unread(_ index: Int) -> BacklogReader.Position? {
+    guard index < sources.count, !sources[index].isWatched, let partition = sources[index].partition,
+      let bytes = plan.space(for: index)
+    else { return nil }
+    return BacklogReader.Position(
+      partition, at: plan.partitions[index].next, maximumBytes: min(bytes, Self.leastReadBytes))
   }
 
   private var isOverdue: Bool {

@@ -73,11 +73,8 @@ struct FetchPlan<Batch> {
   /// - Parameter hasMore: whether a partition has that offset.
   mutating func next(hasMore: (Int, Offset) -> Bool) -> Step {
     while turn < partitions.count, bytes < limits.maximumBytes, misfits < Self.maximumMisfits {
-      let partition = partitions[turn]
-      if !partition.isDone, !partition.isPostponed, hasMore(turn, partition.next) {
-        return .read(
-          partition: turn,
-          maximumBytes: max(1, min(partition.maximumBytes - partition.bytes, limits.maximumBytes - bytes)))
+      if let space = space(for: turn), hasMore(turn, partitions[turn].next) {
+        return .read(partition: turn, maximumBytes: space)
       }
       turn += 1
     }
@@ -86,6 +83,12 @@ struct FetchPlan<Batch> {
     guard expectsMore || !open.isEmpty else { return .answer }
     turn = 0
     return .wait(open.filter { !partitions[$0].isPostponed })
+  }
+
+  /// The bytes to read of a partition, or nil if it is not to be read.
+  func space(for index: Int) -> Int? {
+    guard !partitions[index].isDone, !partitions[index].isPostponed else { return nil }
+    return max(1, min(partitions[index].maximumBytes - partitions[index].bytes, limits.maximumBytes - bytes))
   }
 
   /// Whether the answer goes out without further reads of the disk. With many partitions on a slow disk, the client would otherwise
