@@ -15,7 +15,7 @@ from kafka_support import run
 from programs import LOGCTL, LOGD
 
 PARTITIONS = 4500
-UNKNOWN_PARTITION, UNKNOWN_MEMBER, NO_REASSIGNMENT = 3, 25, 85
+UNKNOWN_PARTITION, UNKNOWN_MEMBER, STORAGE_ERROR, NO_REASSIGNMENT = 3, 25, 56, 85
 NULL_TEXT = b"\xff\xff"
 # A batch's records follow its header.
 HEADER_BYTES = 61
@@ -121,6 +121,33 @@ class WideRequests(unittest.TestCase):
         # This takes more steps than the Fetch needs to begin waiting.
         self.produce(writer, [narrow] * PARTITIONS + [("wide", last, batch(b"late"))])
         self.assertEqual([index for index, found in enumerate(self.fetched(reader)) if found], [last])
+
+    def test_many_small_partitions_fill_a_larger_answer_around_a_damaged_one(self):
+        count, damaged = 400, 100
+        self.create("backlog", count)
+        connection = self.connect()
+        batches = [batch(b"<partition %03d>" % index + bytes(20_000)) for index in range(count)]
+        for first in range(0, count, 20):
+            self.produce(connection, [("backlog", index, batches[index]) for index in range(first, first + 20)])
+            self.assertEqual({error for _, error, _ in self.produced(connection)}, {0})
+        self.node.kill()
+        self.start()
+        mark = b"<partition %03d>" % damaged
+        [store] = [path for path in self.folder.rglob("*.store") if mark in path.read_bytes()]
+        with store.open("r+b") as file:
+            file.seek(file.read().index(mark))
+            file.write(b"!")
+
+        connection = self.connect()
+        self.fetch(connection, [("backlog", index, 0) for index in range(count)])
+        found = []
+        for answer in self.results(connection, 8):
+            _, error, _, _, _, length = unpack(answer, ">ihqqii")
+            found.append((error, answer.read(max(0, length))[HEADER_BYTES:]))
+        served = count * (16 << 10) // len(batches[0])
+        expected = [(0, sent[HEADER_BYTES:] if index <= served else b"") for index, sent in enumerate(batches)]
+        expected[damaged] = (STORAGE_ERROR, b"")
+        self.assertEqual([index for index in range(count) if found[index] != expected[index]], [])
 
     def test_a_partition_that_was_read_ahead_is_named_again_and_again(self):
         self.create("backlog", 1)

@@ -10,14 +10,11 @@ package final class BacklogReader {
     let partition: Partition
     let offset: Offset
     let maximumBytes: Int
-    /// Whether the last answer had records of the partition.
-    let wasServed: Bool
 
-    package init(_ partition: Partition, at offset: Offset, maximumBytes: Int, wasServed: Bool = false) {
+    package init(_ partition: Partition, at offset: Offset, maximumBytes: Int) {
       self.partition = partition
       self.offset = offset
       self.maximumBytes = maximumBytes
-      self.wasServed = wasServed
     }
   }
 
@@ -55,15 +52,19 @@ package final class BacklogReader {
 
   /// Begins the reads of the next requests, which put the partitions first that this answer has nothing of. Call it for each answer.
   ///
-  /// - Parameter positions: is called only if the consumer is behind, and has asked promptly.
-  package func readAhead(afterRequestAt began: NIODeadline, from positions: () -> [Position]) {
+  /// - Parameters:
+  ///   - wasServed: tells for each of the partitions whether the answer has records of it.
+  ///   - position: is called only for as many of them as can be read ahead. nil: the consumer will not go on there.
+  package func readAhead(
+    afterRequestAt began: NIODeadline, partitions: Range<Int>, wasServed: (Int) -> Bool, position: (Int) -> Position?
+  ) {
     let now = node.environment.now
     let last = exchange(&lastAnswered, with: now)
     guard exchange(&isBehind, with: false), let last, began - last < BacklogReaders.Reads.longestPause else { return }
-    let positions = positions()
-    let served = positions.filter(\.wasServed)
-    for next in served { node.reads.move(reader(of: next.partition), to: next.offset) }
-    for next in positions.filter({ !$0.wasServed }) + served where next.partition.mayReadAhead(at: next.offset) {
+    let served = partitions.filter(wasServed)
+    for next in served.compactMap(position) { node.reads.move(reader(of: next.partition), to: next.offset) }
+    for index in partitions.filter({ !wasServed($0) }) + served {
+      guard let next = position(index), next.partition.mayReadAhead(at: next.offset) else { continue }
       let partition = next.partition
       let hasSpace = node.reads.begin(for: reader(of: partition), at: next.offset, bytes: next.maximumBytes, now: now) {
         partition.isCached(next.offset) ? nil : partition.readLoaded(from: next.offset, maximumBytes: next.maximumBytes)

@@ -6,6 +6,9 @@ struct FetchedTopic: Hashable {
   let name: String
   let id: KafkaID
 
+  /// Hashing the half that is not used would take as long again, several times for each partition of each request.
+  func hash(into hasher: inout Hasher) { if id == .none { hasher.combine(name) } else { hasher.combine(id) } }
+
   init<Element>(_ topic: FetchRequest.Partitions<Element>) {
     name = topic.id == .none ? topic.name : ""
     id = topic.id
@@ -36,6 +39,8 @@ struct FetchSessionState<Watch> {
     /// The offsets in the last answer; nil if there was none, or it had an error.
     var reported: Offsets?
     var watch: Watch?
+    /// The number of the last request that found it active.
+    var listedIn = 0
   }
 
   /// The size that a session counts as without its partitions. It bounds the number of sessions.
@@ -55,6 +60,7 @@ struct FetchSessionState<Watch> {
   private var taken: [Key] = []
   private var untaken: [Key] = []
   private var lastTurn = 0
+  private var requestCount = 0
 
   init(usesTopicIDs: Bool) { self.usesTopicIDs = usesTopicIDs }
 
@@ -80,20 +86,24 @@ struct FetchSessionState<Watch> {
   /// - Returns: the watches to cancel.
   mutating func begin(_ request: FetchRequest) -> [Watch] {
     epoch = Self.epoch(after: epoch)
-    var active = Set(taken + untaken)
+    requestCount += 1
+    var active = taken + untaken
     var ended: [Watch] = []
     for topic in request.topics {
       for wanted in topic.partitions {
         let key = Key(topic: FetchedTopic(topic), index: wanted.index)
         if let watch = update(key, to: wanted) { ended.append(watch) }
-        active.insert(key)
+        active.append(key)
       }
     }
     for topic in request.forgotten {
       ended += topic.partitions.compactMap { remove(Key(topic: FetchedTopic(topic), index: $0.value)) }
     }
     taken = []
-    untaken = active.filter { key in entries[key].map { $0.watch == nil } ?? false }
+    untaken = active.filter { key in
+      guard let row = entries.index(forKey: key), entries.values[row].watch == nil else { return false }
+      return exchange(&entries.values[row].listedIn, with: requestCount) < requestCount
+    }
     return ended
   }
 
@@ -135,16 +145,21 @@ struct FetchSessionState<Watch> {
   /// Hands the present request the active partitions that it does not have yet, in the order in which to serve them.
   mutating func takeActive() -> [FetchRequest.Topic] {
     guard !untaken.isEmpty else { return [] }
-    let active = exchange(&untaken, with: []).compactMap { key in entries[key].map { (key: key, entry: $0) } }
+    let keys = exchange(&untaken, with: [])
+    // Whole entries would be copied many times.
+    var active: [(turn: Int, position: Int, wanted: FetchRequest.Partition)] = []
+    for (position, key) in keys.enumerated() {
+      guard let row = entries.index(forKey: key) else { continue }
+      active.append((entries.values[row].turn, position, entries.values[row].wanted))
+    }
+    active.sort { $0.turn < $1.turn }
     var topics: [FetchRequest.Topic] = []
-    // Sorting the entries themselves would copy each many times.
-    let turns = active.map(\.entry.turn)
-    for index in turns.indices.sorted(by: { turns[$0] < turns[$1] }) {
-      let (key, entry) = active[index]
-      if topics.last.map(FetchedTopic.init) != key.topic {
+    for (_, position, wanted) in active {
+      let key = keys[position]
+      if topics.isEmpty || taken.last?.topic != key.topic {
         topics.append(FetchRequest.Topic(name: key.topic.name, id: key.topic.id))
       }
-      topics[topics.count - 1].partitions.append(entry.wanted)
+      topics[topics.count - 1].partitions.append(wanted)
       taken.append(key)
     }
     return topics
@@ -172,22 +187,24 @@ struct FetchSessionState<Watch> {
   private mutating func note(
     _ result: FetchRequest.PartitionResult, of key: Key, readsCommitted: Bool, watch: () -> Watch?
   ) -> Bool {
-    guard var entry = entries[key] else { preconditionFailure("\(key) was taken, but is not in the session") }
-    defer { entries[key] = entry }
+    guard let row = entries.index(forKey: key) else {
+      preconditionFailure("\(key) was taken, but is not in the session")
+    }
     guard result.error == .none, result.preferredReplica < 0 else {
-      entry.reported = nil
+      entries.values[row].reported = nil
       return true
     }
     let offsets = Offsets(start: result.startOffset, stableEnd: result.lastStableOffset, end: result.highWatermark)
-    let hasMoved = exchange(&entry.reported, with: offsets) != offsets
+    let hasMoved = exchange(&entries.values[row].reported, with: offsets) != offsets
     guard result.records.byteCount == 0 else {
       // Only records cost a partition its turn. If new offsets did too, one that never fits would starve (KAFKA-12330).
       lastTurn += 1
-      entry.turn = lastTurn
+      entries.values[row].turn = lastTurn
       return true
     }
     let readableEnd = readsCommitted ? offsets.stableEnd : offsets.end
-    if readableEnd <= entry.wanted.offset, entry.wanted.offset <= offsets.end { entry.watch = watch() }
+    let wanted = entries.values[row].wanted.offset
+    if readableEnd <= wanted, wanted <= offsets.end { entries.values[row].watch = watch() }
     return hasMoved
   }
 }

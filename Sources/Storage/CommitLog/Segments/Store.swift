@@ -25,9 +25,10 @@ final class Store: Sendable {
   /// The name of a segment's file: its first *index*, for two segments can share a base offset when the first holds no
   /// records, but never an index.
   static func name(_ base: LogIndex, suffix: String = Store.suffix) -> String {
-    let digits = base.description
-    // UInt64.max has 20 digits.
-    return String(repeating: "0", count: 20 - digits.count) + digits + suffix
+    let digits = String(base.rawValue)
+    // UInt64.max has 20 digits. Each read of a merged file comes here, and repeating a `Character` is slow.
+    return String(decoding: repeatElement(UInt8(ascii: "0"), count: 20 - digits.utf8.count), as: UTF8.self) + digits
+      + suffix
   }
 
   /// The index in a name made by ``name(_:suffix:)``.
@@ -162,8 +163,9 @@ final class Store: Sendable {
     let start = UInt64(StoreHeader.bytes) + UInt64(header.partitionRows)
     var low = 0
     var high = Int(try file.read(at: start, count: 4).getInteger(at: 0, endianness: .little, as: UInt32.self) ?? 0)
-    while low < high {
-      let middle = (low + high) / 2
+    // Numbers ascend from 1, with gaps only where topics were deleted. So this is mostly the row.
+    var middle = min(high, Int(partition.rawValue)) - 1
+    while (low..<high).contains(middle) {
       let location = start + UInt64(TopicTable.headerBytes + middle * TopicPartition.encodedBytes)
       var bytes = try file.read(at: location, count: TopicPartition.encodedBytes)
       let row: TopicPartition
@@ -171,7 +173,15 @@ final class Store: Sendable {
         throw damaged(at: FilePosition(location), "the row of a partition is not valid: \(error)")
       }
       if row.number == partition { return row.nextOffset }
-      if row.number < partition { low = middle + 1 } else { high = middle }
+      let distance = abs(Int(partition.rawValue) - Int(row.number.rawValue))
+      if row.number < partition {
+        low = middle + 1
+        high = min(high, low + distance)
+      } else {
+        high = middle
+        low = max(low, high - distance)
+      }
+      middle = (low + high) / 2
     }
     return nil
   }

@@ -14,6 +14,12 @@ final class FetchCall {
   /// The size limit of a response, even if the client accepts more: it stays in memory until the client has read it.
   static let maximumBytes = 4 << 20
 
+  /// Each partition costs a request about as much time as 4 KiB of records, whether the response has room for it or not. So
+  /// the limit rises with their number, on a server that has the memory.
+  static func maximumBytes(forPartitions count: Int, memory: MemoryShare) -> Int {
+    max(maximumBytes, min(count * (16 << 10), memory.of(4 * maximumBytes)))
+  }
+
   /// A read of the disk counts as at least so many bytes until it has ended: a batch of the default size.
   private static let leastReadBytes = 1 << 20
 
@@ -329,13 +335,12 @@ final class FetchCall {
   }
 
   private func readAhead() {
-    reader.readAhead(afterRequestAt: call.began) {
-      zip(sources, plan.partitions).compactMap { source, read in
-        guard !source.isThrottled, let partition = source.partition else { return nil }
-        return BacklogReader.Position(
-          partition, at: read.next, maximumBytes: min(source.maximumBytes, Self.maximumBytes),
-          wasServed: !read.batches.isEmpty)
-      }
+    reader.readAhead(afterRequestAt: call.began, partitions: sources.indices) { index in
+      !plan.partitions[index].batches.isEmpty
+    } position: { index in
+      guard !sources[index].isThrottled, let partition = sources[index].partition else { return nil }
+      return BacklogReader.Position(
+        partition, at: plan.partitions[index].next, maximumBytes: min(sources[index].maximumBytes, Self.maximumBytes))
     }
   }
 

@@ -126,7 +126,10 @@ extension KafkaHandlers {
 
   /// A moved consumer gets about a second's worth of records at a time, so that a slow link shows within seconds.
   func largestAnswer(to request: FetchRequest, _ call: KafkaCall) -> Int {
-    min(FetchCall.maximumBytes, isPlacedByLoad(request, call) ? consumerMoves.value.largestAnswerToGuest : .max)
+    // Converted records keep the usual limit.
+    let partitions = call.header.version < FetchRequest.firstVersionWithBatches ? 0 : request.partitionCount
+    let limit = FetchCall.maximumBytes(forPartitions: partitions, memory: broker.gate.memoryShare)
+    return min(limit, isPlacedByLoad(request, call) ? consumerMoves.value.largestAnswerToGuest : .max)
   }
 
   /// Notes a Metadata request, and returns the members for its answer: see ``RecallMethod/offlineReplicas``.
