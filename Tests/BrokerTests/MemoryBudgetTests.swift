@@ -34,6 +34,10 @@ import Testing
       .holds(1, "a", 1), .holds(2, "a", 30), .holds(3, "a", 40), .waits(4, "a", 1), .at(2), .expect(),
       .progresses(3, "a", 40), .at(3), .expect(ended: [2], granted: [4]),
     ],
+    "a stalled holder is spared while busy ones have most of the share": [
+      .holds(1, "a", 10), .holds(2, "a", 50), .waits(3, "a", 50), .at(2), .progresses(2, "a", 50), .at(4), .expect(),
+      .leaves(2), .expect(granted: [3]),
+    ],
     "nobody is ended while nobody waits": [.holds(1, "a", 100), .at(100)],
     "a user at its share does not end another's holders, and is refused in the end": [
       .holds(1, "a", 50), .holds(2, "b", 10), .waits(3, "a", 1), .at(2), .progresses(1, "a", 50), .at(4),

@@ -19,6 +19,8 @@ struct MemoryBudget {
   static let freeBytes = 8 << 10
   /// A holder without progress for this long gives way to reads that wait. A client that works takes an answer much sooner.
   static let stallTime = TimeAmount.seconds(3)
+  /// Stalled holders with less than this part of their user's memory are spared. The rest keeps serving the reads that wait.
+  private static let harmlessStallShare = 4
   /// A read is refused after this long, so that its client tries another node before its own deadline.
   static let longestWait = TimeAmount.seconds(10)
 
@@ -111,7 +113,9 @@ struct MemoryBudget {
     var effects = Effects()
     let stalled = holders.filter { now - $0.value.since.time >= Self.stallTime }
       .sorted { (-$0.value.bytes, $0.value.since.order) < (-$1.value.bytes, $1.value.since.order) }
-    for (number, holder) in stalled where holders[number] != nil {
+    let hoarders = Dictionary(stalled.map { ($0.value.user, $0.value.bytes) }, uniquingKeysWith: +)
+      .filter { $0.value * Self.harmlessStallShare >= bytes(of: $0.key) }
+    for (number, holder) in stalled where holders[number] != nil && hoarders[holder.user] != nil {
       // A user that is at its share gains nothing from the memory of others.
       guard queue.users.contains(where: { $0 == holder.user || bytes(of: $0) < share(of: $0) }) else { continue }
       uncount(number)
