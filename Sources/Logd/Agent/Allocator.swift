@@ -1,4 +1,5 @@
 private import CMalloc
+import ReplicaInterface
 
 /// The settings of glibc's allocator.
 enum Allocator {
@@ -6,11 +7,15 @@ enum Allocator {
   private static let leastMappedBytes: Int32 = 5 << 20
   /// So much may stay free at the end of a heap. glibc keeps the same proportion when it adjusts the two by itself.
   private static let keptBytes = 2 * leastMappedBytes
-  /// glibc starts with this value for both settings.
+  /// A heap that shrinks keeps this much, which holds the largest response to a Fetch. Otherwise the reads of a backlog
+  /// fault the same pages in again and again.
+  private static let paddingBytes: Int32 = 16 << 20
+  /// glibc starts with this value for all these settings.
   private static let frugalBytes: Int32 = 128 << 10
 
   /// By default the memory of a few large batches goes back to the kernel at once, and the next ones pay for a fault on each page.
-  static func keepMemoryOfBatches() {
+  static func keepMemoryOfBatches(share: MemoryShare) {
+    if share.isAmple { mallopt(M_TOP_PAD, paddingBytes) }
     mallopt(M_MMAP_THRESHOLD, leastMappedBytes)
     mallopt(M_TRIM_THRESHOLD, keptBytes)
   }

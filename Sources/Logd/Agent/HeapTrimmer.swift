@@ -49,7 +49,7 @@ struct HeapTrimmer {
       let bytes = (pages[1] - max(0, pages[2] - (programPages ?? 0))) * Int(getpagesize())
       if trimmer.isTight(residentBytes: bytes) != wasTight {
         wasTight.toggle()
-        if wasTight { Allocator.returnMemoryOfBatches() } else { Allocator.keepMemoryOfBatches() }
+        if wasTight { Allocator.returnMemoryOfBatches() } else { Allocator.keepMemoryOfBatches(share: share) }
       }
       if trimmer.shouldTrim(residentBytes: bytes) {
         malloc_trim(0)

@@ -47,7 +47,7 @@ struct NodeService: Service {
     let security = try await NodeSecurity.load(configuration, logger: logger)
     let membership = Membership(configuration: configuration, logger: logger)
     let gossip = try membership.gossipConfiguration()
-    Allocator.keepMemoryOfBatches()
+    Allocator.keepMemoryOfBatches(share: memory)
     let trimmer = Task { try? await HeapTrimmer.run(share: memory) }
     defer { trimmer.cancel() }
     let threads = NodeThreads(
