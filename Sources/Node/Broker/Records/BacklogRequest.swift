@@ -46,25 +46,31 @@ package final class BacklogRequest {
     return true
   }
 
-  /// The memory that the next ``read(_:index:following:completion:)`` may need for other partitions.
+  /// The memory that the next ``read(_:index:space:following:completion:)`` may need for other partitions.
   package var extraBytes: Int { wasSmall || !gathered.isEmpty ? Self.gatheredBytes : 0 }
 
   /// If a load ends at once, the partition is resumed before `completion` runs. So the caller sets it aside before this call.
   ///
-  /// - Parameter following: returns the partition with a later index, or nil if that will not be read.
+  /// - Parameters:
+  ///   - space: the bytes that the whole answer can still take.
+  ///   - following: returns the partition with a later index, or nil if that will not be read.
   package func read(
-    _ wanted: BacklogReader.Position, index: Int, following: (Int) -> BacklogReader.Position?,
+    _ wanted: BacklogReader.Position, index: Int, space: Int, following: (Int) -> BacklogReader.Position?,
     completion: @escaping (Outcome) -> Void
   ) {
-    guard wasSmall, gathered[index] == nil, mayGather(wanted) else { return read(wanted, index: index, completion) }
-    let others = (index + 1..<index + Self.gatheredPartitions).compactMap { later in
-      following(later).flatMap { mayGather($0) ? (index: later, position: $0) : nil }
-    }
+    guard wasSmall, gathered[index] == nil, wanted.partition.mayReadAhead(at: wanted.offset),
+      !reader.hasReadAhead(wanted)
+    else { return read(wanted, index: index, completion) }
+    // Partitions that were read ahead may fill the answer before those behind them get their turn.
+    let others = (index + 1..<index + Self.gatheredPartitions)
+      .compactMap { later in following(later).map { (index: later, position: $0) } }
+      .prefix { !reader.hasReadAhead($0.position) }
+      .filter { $0.position.partition.mayReadAhead(at: $0.position.offset) }
     let all = [(index: index, position: wanted)] + others
     let reads = all.map(\.position).map {
       PartitionRead($0.partition.number, from: $0.offset, maximumBytes: $0.maximumBytes)
     }
-    let results = wanted.partition.log.loadedBatches(of: reads, totalBytes: Self.gatheredBytes)
+    let results = wanted.partition.log.loadedBatches(of: reads, totalBytes: min(space, Self.gatheredBytes))
     results.assumeIsolated().whenComplete { [self] result in
       gathered = [:]
       for (read, batches) in zip(all, (try? result.get()) ?? []) {
@@ -73,10 +79,6 @@ package final class BacklogRequest {
       // If it has failed, a read of its own finds out why.
       read(wanted, index: index, completion)
     }
-  }
-
-  private func mayGather(_ position: BacklogReader.Position) -> Bool {
-    position.partition.mayReadAhead(at: position.offset) && !reader.hasReadAhead(position)
   }
 
   private func batches(at wanted: BacklogReader.Position, index: Int) -> EventLoopFuture<[StoredSpan]> {

@@ -302,7 +302,7 @@ final class FetchCall {
         hasWaited = true
         plan.postpone(index)
         let wanted = BacklogReader.Position(partition, at: next, maximumBytes: maximumBytes)
-        return backlog.read(wanted, index: index, following: unread) { outcome in
+        return backlog.read(wanted, index: index, space: plan.space, following: unread) { outcome in
           switch outcome {
           case .batches(let batches):
             self.plan.resume(index)
@@ -318,7 +318,7 @@ final class FetchCall {
 
   private func unread(_ index: Int) -> BacklogReader.Position? {
     guard index < sources.count, !sources[index].isWatched, let partition = sources[index].partition,
-      let bytes = plan.space(for: index)
+      let bytes = plan.bytesToRead(of: index)
     else { return nil }
     return BacklogReader.Position(
       partition, at: plan.partitions[index].next, maximumBytes: min(bytes, Self.leastReadBytes))

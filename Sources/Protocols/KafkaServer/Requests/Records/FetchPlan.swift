@@ -73,8 +73,8 @@ struct FetchPlan<Batch> {
   /// - Parameter hasMore: whether a partition has that offset.
   mutating func next(hasMore: (Int, Offset) -> Bool) -> Step {
     while turn < partitions.count, bytes < limits.maximumBytes, misfits < Self.maximumMisfits {
-      if let space = space(for: turn), hasMore(turn, partitions[turn].next) {
-        return .read(partition: turn, maximumBytes: space)
+      if let wanted = bytesToRead(of: turn), hasMore(turn, partitions[turn].next) {
+        return .read(partition: turn, maximumBytes: wanted)
       }
       turn += 1
     }
@@ -85,10 +85,13 @@ struct FetchPlan<Batch> {
     return .wait(open.filter { !partitions[$0].isPostponed })
   }
 
-  /// The bytes to read of a partition, or nil if it is not to be read.
-  func space(for index: Int) -> Int? {
+  /// The bytes that the answer can still take.
+  var space: Int { limits.maximumBytes - bytes }
+
+  /// Returns nil if the partition is not to be read.
+  func bytesToRead(of index: Int) -> Int? {
     guard !partitions[index].isDone, !partitions[index].isPostponed else { return nil }
-    return max(1, min(partitions[index].maximumBytes - partitions[index].bytes, limits.maximumBytes - bytes))
+    return max(1, min(partitions[index].maximumBytes - partitions[index].bytes, space))
   }
 
   /// Whether the answer goes out without further reads of the disk. With many partitions on a slow disk, the client would otherwise
