@@ -102,6 +102,14 @@ import Testing
     #expect(table.waiting(on: .ops) == 2_048)
   }
 
+  @Test(arguments: [ConnectionTable.Port.http, .streams])
+  func `A memory limit bounds HTTP's connections, and leaves a newcomer some`(port: ConnectionTable.Port) {
+    var table = ConnectionTable(capacity: 1_000_000, memoryBytes: 256 << 20)
+    let (count, refusal) = fill(&table, port, for: Self.user("a"))
+    #expect(count == 1_365 && refusal == .noMemory(port))
+    #expect(fill(&table, port, for: Self.user("b")).count == 64)
+  }
+
   // MARK: Shares
 
   @Test func `Each caller gets four fifths of what the others leave, and each port keeps a reserve`() {

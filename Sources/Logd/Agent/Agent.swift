@@ -67,8 +67,10 @@ struct Agent {
   private func serviceGroup(
     metrics: PrometheusRegistry, health: NodeHealth, board: ListenerBoard, reloads: ReloadRequests
   ) -> ServiceGroupConfiguration {
+    let memory = MemoryLimit.share(logger: logger)
     let keeper = ConnectionKeeper(
-      budget: .claim(for: configuration, logger: logger), balancers: configuration.balancers, logger: logger)
+      budget: .claim(for: configuration, logger: logger), memoryBytes: memory.limitBytes,
+      balancers: configuration.balancers, logger: logger)
     keeper.registerGauges(with: metrics)
     let router = Router()
     let usage = UsageScrapes()
@@ -83,7 +85,7 @@ struct Agent {
       what: "ops endpoints", setting: .opsPort, shutdownTimeout: .seconds(1), logger: logger
     ) { board.post(.ops, $0) }
     let node = NodeService(
-      configuration: configuration, memory: MemoryLimit.share(logger: logger), health: health, board: board,
+      configuration: configuration, memory: memory, health: health, board: board,
       reloads: reloads, usage: usage, hosts: hosts,
       keeper: keeper, watchdog: watchdog, tracer: traces?.tracer, logger: logger)
     var group = ServiceGroupConfiguration(

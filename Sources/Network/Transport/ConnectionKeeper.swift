@@ -38,12 +38,14 @@ package final class ConnectionKeeper: Sendable {
   }
   private let acceptFailures = Counter(label: "proglog_connections_failed_accepts_total")
 
-  /// - Parameter balancers: the addresses that may name their clients with the PROXY protocol.
-  package init(budget: DescriptorBudget, balancers: [IPNetwork] = [], logger: Logger) {
+  /// - Parameters:
+  ///   - memoryBytes: the limit of the process, if it has one.
+  ///   - balancers: the addresses that may name their clients with the PROXY protocol.
+  package init(budget: DescriptorBudget, memoryBytes: Int? = nil, balancers: [IPNetwork] = [], logger: Logger) {
     self.budget = budget
     self.logger = logger
     proxyProtocol = ProxyProtocol(balancers: balancers, logger: logger)
-    state = Mutex(State(table: ConnectionTable(capacity: budget.connections)))
+    state = Mutex(State(table: ConnectionTable(capacity: budget.connections, memoryBytes: memoryBytes)))
   }
 
   private static func counters(for ports: [Port], _ make: ([(String, String)]) -> Counter) -> [Port: Counter] {

@@ -48,6 +48,7 @@ package struct ConnectionTable: Sendable {
 
   package enum Refusal: Error, Equatable, CustomStringConvertible {
     case portIsAtMaximum(Port)
+    case noMemory(Port)
     case noDescriptors(Port)
     case overShare(Owner, held: Int)
 
@@ -55,6 +56,8 @@ package struct ConnectionTable: Sendable {
       switch self {
       case .portIsAtMaximum(let port):
         "this node has \(port.maximum) active connections (\(port)), which is the most: close some, or use another node"
+      case .noMemory(let port):
+        "this node has no memory for more connections (\(port)): close some, use another node, or raise its memory limit"
       case .noDescriptors(let port):
         "this node has no file descriptors for more connections (\(port)): close some, or raise its limit on open files"
       case .overShare(let owner, let held):
@@ -120,7 +123,11 @@ package struct ConnectionTable: Sendable {
   /// One owner may reach a port's maximum alone. Owners with fewer than this may then still go beyond it.
   private static let fewConnections = 64
 
+  /// An HTTP connection takes about 48 KiB once it has made a request. Requests and streams may each take a quarter of the memory.
+  private static let memoryForHTTPConnection = 4 * (48 << 10)
+
   package let capacity: Int
+  private let mostHTTPConnections: Int
   /// Active connections leave this many slots, so that a new connection has time for its handshake.
   private let waitingLimit: Int
   /// The other ports leave this many slots to each port.
@@ -132,10 +139,16 @@ package struct ConnectionTable: Sendable {
   private var activeByOwner: [Owner: Int] = [:]
   private var lastTurn: Turn = 0
 
-  package init(capacity: Int) {
+  /// - Parameter memoryBytes: the limit of the process, if it has one.
+  package init(capacity: Int, memoryBytes: Int? = nil) {
     self.capacity = capacity
+    mostHTTPConnections = (memoryBytes ?? .max) / Self.memoryForHTTPConnection
     waitingLimit = min(max(capacity / 8, 1), 1_024)
     portReserve = min(capacity / 20, 256)
+  }
+
+  private func maximum(on port: Port) -> Int {
+    port == .http || port == .streams ? min(port.maximum, mostHTTPConnections) : port.maximum
   }
 
   package func contains(_ id: Int) -> Bool { entries[id] != nil }
@@ -171,7 +184,9 @@ package struct ConnectionTable: Sendable {
     guard let entry = entries[id] else { return }
     let held = activeByOwner[owner] ?? 0
     let allowance = held < Self.fewConnections ? waitingLimit / 2 : 0
-    guard active(on: port) < port.maximum + allowance else { throw .portIsAtMaximum(port) }
+    guard active(on: port) < maximum(on: port) + allowance else {
+      throw maximum(on: port) < port.maximum ? .noMemory(port) : .portIsAtMaximum(port)
+    }
     let free = Port.allCases.reduce(capacity - waitingLimit) {
       $0 - max(active(on: $1), $1 == port ? 0 : portReserve)
     }
@@ -203,7 +218,7 @@ package struct ConnectionTable: Sendable {
 
   /// The port that must give up a waiting connection before `port` gets another; nil if none has to.
   private func crowdedPort(for port: Port) -> Port? {
-    if waiting(on: port) + active(on: port) >= port.maximum + waitingLimit { return port }
+    if waiting(on: port) + active(on: port) >= maximum(on: port) + waitingLimit { return port }
     guard entries.count >= capacity else { return nil }
     return Port.listening.max { waiting(on: $0) < waiting(on: $1) }
   }
