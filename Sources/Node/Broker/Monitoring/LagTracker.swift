@@ -44,8 +44,8 @@ struct LagTracker: QueueAges {
       snapshot.activeGroups, committed: groups, snapshot.answers, topics: snapshot.topics,
       logExtent: snapshot.logExtent,
       at: snapshot.time)
-    for name in groups.groups.keys {
-      for (number, lag) in lags(of: name, in: snapshot) {
+    for (name, group) in groups.groups {
+      for (number, lag) in lags(of: name, at: group.offsets, in: snapshot) {
         if let offset = lag.position { committed[number, default: []].insert(offset) }
       }
     }
@@ -93,14 +93,18 @@ struct LagTracker: QueueAges {
 
   // MARK: Lag
 
-  private func lags(of group: String, in snapshot: UsageSnapshot) -> [(number: PartitionNumber, lag: PartitionLag)] {
-    let committed = (snapshot.groups?.groups[group]?.offsets ?? [:]).filter { $1.position != nil }
+  private func lags(
+    of group: String, at offsets: [PartitionNumber: CommittedOffset], in snapshot: UsageSnapshot
+  ) -> [(number: PartitionNumber, lag: PartitionLag)] {
     let starts = starts[group]
-    return Set(committed.keys).union(starts.keys).compactMap { number in
-      snapshot.extent(of: number).map {
-        (number, PartitionLag(in: $0, committed: committed[number], start: starts[number]))
-      }
+    var lags: [(number: PartitionNumber, lag: PartitionLag)] = []
+    func add(_ number: PartitionNumber, _ committed: CommittedOffset?) {
+      guard let extent = snapshot.extent(of: number) else { return }
+      lags.append((number, PartitionLag(in: extent, committed: committed, start: starts[number])))
     }
+    for (number, committed) in offsets where committed.position != nil { add(number, committed) }
+    for number in starts.keys where offsets[number]?.position == nil { add(number, nil) }
+    return lags
   }
 
   /// Estimates the age of the first record from `position` on. It is zero if no such record was observed, and nil if it is not known.
@@ -128,8 +132,8 @@ struct LagTracker: QueueAges {
   func groups(in snapshot: UsageSnapshot, outlooks: [PartitionNumber: [Offset: RecordOutlook]]?) -> [UsageReport.Group]
   {
     guard let stored = snapshot.groups?.groups else { return [] }
-    return Set(stored.keys).union(snapshot.activities.keys).sorted().map { name in
-      let byTopic = Dictionary(grouping: lags(of: name, in: snapshot)) {
+    return (Array(stored.keys) + snapshot.activities.keys.filter { stored[$0] == nil }).sorted().map { name in
+      let byTopic = Dictionary(grouping: lags(of: name, at: stored[name]?.offsets ?? [:], in: snapshot)) {
         snapshot.topics.topic(of: $0.number)?.name ?? .log
       }
       let lags = byTopic.sorted { $0.key < $1.key }.compactMap { topic, parts -> UsageReport.Lag? in
