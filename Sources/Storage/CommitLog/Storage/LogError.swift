@@ -89,7 +89,7 @@ extension LogError: CustomStringConvertible {
     case .io("open", let file, ELOOP):
       "\(file) is a symbolic link, which is not followed here: replace it with the file itself"
     case .io(let operation, let file, let number): "\(operation) \(file): \(Self.text(number))"
-    case .noSpace(let file): "no space left to write \(file): free some space or enlarge the volume"
+    case .noSpace(let file): "no space left to write \(file): free some space or inodes, or enlarge the volume"
     case .syncFailed(let file, let number):
       "sync of \(file) failed: \(Self.text(number)); recent writes may be lost, so the process must exit and check the log"
     case .damaged:
