@@ -65,7 +65,7 @@ package final class BacklogRequest {
     let others = (index + 1..<index + Self.gatheredPartitions)
       .compactMap { later in following(later).map { (index: later, position: $0) } }
       .prefix { !reader.hasReadAhead($0.position) }
-      .filter { $0.position.partition.mayReadAhead(at: $0.position.offset) }
+      .filter { _, next in next.partition.mayReadAhead(at: next.offset) && !next.partition.isCached(next.offset) }
     let all = [(index: index, position: wanted)] + others
     let reads = all.map(\.position).map {
       PartitionRead($0.partition.number, from: $0.offset, maximumBytes: $0.maximumBytes)

@@ -136,7 +136,10 @@ extension Replica: ReplicatedLog {
 
   package func loadedBatches(of reads: [PartitionRead], totalBytes: Int) -> EventLoopFuture<[[StoredSpan]]> {
     noteReader()
-    let ends = reads.map { extent(of: $0.partition, .readUncommitted)?.end ?? $0.offset }
+    // A topic that is no longer compacted may still wait for the files of its last compaction.
+    let ends = reads.prefix { !isOutdated(at: $0.offset, of: $0.partition) }.map {
+      extent(of: $0.partition, .readUncommitted)?.end ?? $0.offset
+    }
     return environment.runBlocking { [log, environment] in
       let deadline = environment.now + Self.longestTurn
       var results: [[StoredSpan]] = []
