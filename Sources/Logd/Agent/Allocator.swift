@@ -10,12 +10,14 @@ enum Allocator {
   /// A heap that shrinks keeps this much, which holds the largest response to a Fetch. Otherwise the reads of a backlog
   /// fault the same pages in again and again.
   private static let paddingBytes: Int32 = 16 << 20
+  /// Each thread may have a heap, and trimming does not take the padding back.
+  private static let leastLimitForPadding = 4 << 30
   /// glibc starts with this value for all these settings.
   private static let frugalBytes: Int32 = 128 << 10
 
   /// By default the memory of a few large batches goes back to the kernel at once, and the next ones pay for a fault on each page.
   static func keepMemoryOfBatches(share: MemoryShare) {
-    if share.isAmple { mallopt(M_TOP_PAD, paddingBytes) }
+    if share.limitBytes ?? .max >= leastLimitForPadding { mallopt(M_TOP_PAD, paddingBytes) }
     mallopt(M_MMAP_THRESHOLD, leastMappedBytes)
     mallopt(M_TRIM_THRESHOLD, keptBytes)
   }

@@ -79,6 +79,9 @@ package final class ClientMemory: Sendable {
 
   var heldBytes: Int { state.withLock { $0.budget.bytes } }
 
+  /// The bytes by which all users together are below the share of a single one. It is negative beyond that.
+  package var spareBytes: Int { state.withLock { $0.budget.capacity / 2 - $0.budget.bytes } }
+
   /// - Parameter onEnd: has to free the memory. It runs on any thread, perhaps within a call of the hold. It must not keep the hold alive.
   package func makeHold(onEnd: @escaping @Sendable () -> Void) -> MemoryHold { MemoryHold(self, onEnd: onEnd) }
 

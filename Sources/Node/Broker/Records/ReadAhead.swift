@@ -26,7 +26,7 @@ struct ReadAhead<Read> {
   /// A read that is not used by then is dropped.
   static var lifetime: TimeAmount { .seconds(2) }
   static var maximumBytes: Int { 64 << 20 }
-  /// Four of the largest answers to a Fetch: clients differ in which partitions they put first.
+  /// Four ordinary answers to a Fetch: clients differ in which partitions they put first.
   static var maximumBytesOfConnection: Int { 16 << 20 }
   /// A read has a whole batch, however little was asked for.
   private static var leastBytes: Int { 1 << 20 }

@@ -197,9 +197,11 @@ package final class ReadSession {
   private var heldBytes: Int { max(batchBytes + windowBytes, promisedBytes) }
 
   /// The disk gives a whole batch however little is asked for, and its size is not known before. To reserve the topic's
-  /// limit for every read would let a few readers of small records fill the budget, and have other clients ended.
+  /// limit for every read would let a few readers of small records fill the budget. But a small server cannot risk a surprise.
   private var largestReadBytes: Int {
-    if let seen = partition.counters?.largestBatchBytes { return max(ConsumeLimits.maximumBytes, seen) }
+    if meter.gate.memoryShare.isAmple, let seen = partition.counters?.largestBatchBytes {
+      return max(ConsumeLimits.maximumBytes, seen)
+    }
     let setting = partition.log.topics?.topic(of: partition.number)?.settings.maximumBatchBytes
     return max(ConsumeLimits.maximumBytes, partition.log.batchLimits.raised(to: setting).maximumBatchBytes)
   }

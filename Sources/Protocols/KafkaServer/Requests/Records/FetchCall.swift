@@ -15,9 +15,10 @@ final class FetchCall {
   static let maximumBytes = 4 << 20
 
   /// Each partition costs a request about as much time as 4 KiB of records, whether the response has room for it or not. So
-  /// the limit rises with their number, on a server that has the memory.
-  static func maximumBytes(forPartitions count: Int, memory: MemoryShare) -> Int {
-    max(maximumBytes, min(count * (16 << 10), memory.of(4 * maximumBytes)))
+  /// the limit rises with their number, up to an eighth of what a single user could still get.
+  static func maximumBytes(forPartitions count: Int, memory: ClientMemory) -> Int {
+    let wanted = min(count * (16 << 10), 4 * maximumBytes)
+    return wanted > maximumBytes ? max(maximumBytes, min(wanted, memory.spareBytes / 8)) : maximumBytes
   }
 
   /// A read of the disk counts as at least so many bytes until it has ended: a batch of the default size.
