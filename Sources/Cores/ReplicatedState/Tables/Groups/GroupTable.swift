@@ -94,24 +94,13 @@ package struct GroupTable: Hashable, Sendable {
   mutating func removeDeleted(from table: TopicTable) {
     let deleted = Set(offsetCounts.keys.filter { !table.contains($0) })
     guard !deleted.isEmpty else { return }
-    for number in deleted { offsetCounts[number] = nil }
-    // Every group may be affected, and the event loop waits. So this does without the lookups of an ordinary change.
     for (name, group) in groups {
-      let isAffected =
+      let lost: [PartitionNumber] =
         deleted.count < group.offsets.count
-        ? deleted.contains { group.offsets[$0] != nil } : group.offsets.keys.contains(where: deleted.contains)
-      guard isAffected else { continue }
-      var changed = group
-      changed.offsets = [:]
-      for (number, offset) in group.offsets {
-        if deleted.contains(number) {
-          changed.byteCount -= Self.encodedBytes(of: offset)
-        } else {
-          changed.offsets[number] = offset
-        }
-      }
-      byteCount -= group.byteCount - changed.byteCount
-      groups[name] = changed
+        ? deleted.filter { group.offsets[$0] != nil } : group.offsets.keys.filter(deleted.contains)
+      guard !lost.isEmpty, var group = remove(name) else { continue }
+      apply(.forget(lost), to: &group)
+      insert(group, named: name)
     }
   }
 }
