@@ -66,7 +66,8 @@ final class ListenerSurvey: Service, Sendable {
         let (status, connections) = try await control.eventLoop.submit { [control, peers] in
           (control.nodeStatus, peers.value.connectionNumbers)
         }.get()
-        let members = status.configuration?.members.filter { $0.peer != status.peer }
+        // A node dials only once it has its own address. Until then, an unconnected member is not one that is down.
+        let members = status.address.isEmpty ? nil : status.configuration?.members.filter { $0.peer != status.peer }
         let current = (members ?? []).compactMap { member in
           connections[member.peer].map { Contact(peer: member.peer, address: member.address, connection: $0) }
         }
