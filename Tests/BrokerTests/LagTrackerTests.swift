@@ -104,4 +104,9 @@ import Testing
     #expect(try lag(&tracker, now, outlooks: [Self.first: [Offset(40): outlook]]).retentionRatio == 0.75)
     #expect(try lag(&tracker, now, outlooks: nil).retentionRatio == nil)
   }
+
+  @Test(arguments: [(0, 5), (100, 5), (400, 20), (3_600_000, 60)])
+  func `Many groups are observed less often`(tookMilliseconds: Int, pauseSeconds: Int) {
+    #expect(UsageMonitor.pause(afterObserving: .milliseconds(tookMilliseconds)) == .seconds(pauseSeconds))
+  }
 }

@@ -7,8 +7,12 @@ import Synchronization
 
 /// Makes reports of topics, groups and queues. The event loop only hands out its tables; all that takes time for each partition runs here.
 package actor UsageMonitor {
-  /// Between calls of ``observe()``: how exactly the age of a record is known. Kafka's consumers commit this often.
+  /// The least time between calls of ``observe()``: how exactly the age of a record is known. Kafka's consumers commit this often.
   package static let interval = Duration.seconds(5)
+  /// Observing visits every group. A pause of so many times its duration keeps that under 2 % of a core.
+  private static let pauseToWork = 50
+  /// Ages are still worth reporting if they are this exact. It also bounds the pause after the process was frozen.
+  private static let longestPause = Duration.seconds(60)
   /// Read at the end of a partition in search of markers, which have under 100 bytes each.
   private static let trailingBytes = 4 << 10
 
@@ -36,7 +40,12 @@ package actor UsageMonitor {
       queues: queues.map { UsageReport.Queue($0.dated(by: tracker, at: snapshot.time)) })
   }
 
-  /// Notes where the partitions end. Call it every ``interval``.
+  /// Returns the time until the next ``observe()``, given how long the last one took.
+  package static func pause(afterObserving took: Duration) -> Duration {
+    min(max(interval, took * pauseToWork), longestPause)
+  }
+
+  /// Notes where the partitions end. Call it after each ``pause(afterObserving:)``.
   package func observe() async throws {
     if let snapshot = try await snapshot() { _ = observe(snapshot) }
   }
