@@ -45,6 +45,11 @@ import Testing
     #expect(plan.partitions.map(\.batches) == [["0:0"], [], ["2:0"]])
   }
 
+  @Test(arguments: [(1, 1024, 4), (256, 1024, 4), (512, 1024, 8), (9000, 1024, 16), (9000, 48, 6), (9000, 0, 4)])
+  func `More partitions get a larger answer while memory is free`(partitions: Int, spareMiB: Int, limitMiB: Int) {
+    #expect(FetchSize.limit(forPartitions: partitions, spareBytes: spareMiB << 20) == limitMiB << 20)
+  }
+
   @Test func `An answer that is nearly full does not cost a read of every further partition`() {
     var (plan, reads) = (plan(1000, each: 300, maximum: 1000), 0)
     while case .read = plan.next(hasMore: { _, _ in true }) {

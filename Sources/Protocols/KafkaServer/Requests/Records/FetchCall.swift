@@ -11,16 +11,6 @@ import ReplicatedState
 ///
 /// In a ``FetchSession`` it has only the active partitions, and takes on others as they change.
 final class FetchCall {
-  /// The size limit of a response, even if the client accepts more: it stays in memory until the client has read it.
-  static let maximumBytes = 4 << 20
-
-  /// Each partition costs a request about as much time as 4 KiB of records, whether the response has room for it or not. So
-  /// the limit rises with their number, up to an eighth of what a single user could still get.
-  static func maximumBytes(forPartitions count: Int, memory: ClientMemory) -> Int {
-    let wanted = min(count * (16 << 10), 4 * maximumBytes)
-    return wanted > maximumBytes ? max(maximumBytes, min(wanted, memory.spareBytes / 8)) : maximumBytes
-  }
-
   /// A read of the disk counts as at least so many bytes until it has ended: a batch of the default size.
   private static let leastReadBytes = 1 << 20
 
@@ -61,19 +51,19 @@ final class FetchCall {
   }
 
   /// Its partitions are those of `sources` and `plan`, in the same order.
-  private var request: FetchRequest
-  private let turn: FetchSession.Turn?
+  private(set) var request: FetchRequest
+  let turn: FetchSession.Turn?
   /// Why the log has given up on the session's quiet partitions.
   private var sessionFailure: KafkaFailure?
-  private var sources: [Source]
-  private var plan: FetchPlan<StoredSpan>
-  private let handlers: KafkaHandlers
-  private let call: KafkaCall
+  private(set) var sources: [Source]
+  private(set) var plan: FetchPlan<StoredSpan>
+  let handlers: KafkaHandlers
+  let call: KafkaCall
   private var state = State.reading
   /// For records, for the leader or for the disk: entries may have been committed since the caller's rights were checked.
   private var hasWaited = false
   /// The converted records that are sent instead of the stored batches of some partitions.
-  private var converted: [Int: ByteBuffer] = [:]
+  private(set) var converted: [Int: ByteBuffer] = [:]
   private let reader: BacklogReader
   private lazy var backlog = BacklogRequest(of: reader) { [weak self] in self?.resume($0) }
   private var timer: LoopTimer?
@@ -121,7 +111,7 @@ final class FetchCall {
     }
   }
 
-  private var gaps: FetchGaps { FetchGaps(version: call.header.version) }
+  var gaps: FetchGaps { FetchGaps(version: call.header.version) }
 
   private var isWide: Bool { max(sources.count, request.topics.count) > Self.partitionsPerStep }
 
@@ -341,7 +331,8 @@ final class FetchCall {
     } position: { index in
       guard !sources[index].isThrottled, let partition = sources[index].partition else { return nil }
       return BacklogReader.Position(
-        partition, at: plan.partitions[index].next, maximumBytes: min(sources[index].maximumBytes, Self.maximumBytes))
+        partition, at: plan.partitions[index].next, maximumBytes: min(sources[index].maximumBytes, FetchSize.usualBytes)
+      )
     }
   }
 
@@ -528,66 +519,6 @@ final class FetchCall {
     call.answer(FetchRequest.self, response, pause: pause)
   }
 
-  /// - Parameters:
-  ///   - broker: the broker that has the records nearer to the client; nil: they are in here.
-  ///   - moved: the partitions to which that applies; nil: all.
-  private func response(
-    preferring broker: Int32? = nil, for moved: Set<ReaderPlacement.Key>? = nil
-  ) -> FetchRequest.Response {
-    var (response, index) = (FetchRequest.Response(), 0)
-    response.topics = request.topics.map { topic in
-      topic.map { partition in
-        var result = describe(index, as: partition.index)
-        if let broker, result.error == .none,
-          moved?.contains(.init(topic: FetchedTopic(topic), index: partition.index)) ?? true
-        {
-          result.preferredReplica = broker
-        }
-        index += 1
-        return result
-      }
-    }
-    if sources.contains(where: { $0.failure != nil }) { nameLeader(in: &response) }
-    turn?.current?.reduce(&response, readsCommitted: request.readsCommitted) { sources[$0].partition }
-    return response
-  }
-
-  /// Saves a client that has missed an election a request for metadata (KIP-951).
-  ///
-  /// Not for a client that may be reading from a follower: librdkafka would get the leader's name in the very moment
-  /// that ``MetadataDelay`` keeps metadata out of.
-  private func nameLeader(in response: inout FetchRequest.Response) {
-    guard call.header.version >= FetchRequest.firstVersionWithEndpoints, !handlers.mayReadFromFollower(request, call)
-    else { return }
-    let cluster = handlers.cluster(for: call)
-    guard let leader = cluster.brokers.first(where: { $0.id == cluster.leader }) else { return }
-    for (topic, wanted) in request.topics.enumerated() {
-      // A node that is cut off knows no more than the client does.
-      for (index, partition) in wanted.partitions.enumerated() where partition.leaderEpoch < cluster.leaderEpoch {
-        let error = response.topics[topic].partitions[index].error
-        guard error == .notLeaderOrFollower || error == .fencedLeaderEpoch else { continue }
-        response.topics[topic].partitions[index].currentLeader = .with {
-          ($0.id, $0.epoch) = (leader.id, cluster.leaderEpoch)
-        }
-        response.endpoints = [leader]
-      }
-    }
-  }
-
-  private func describe(_ index: Int, as partitionIndex: Int32) -> FetchRequest.PartitionResult {
-    var result = FetchRequest.PartitionResult(partitionIndex, offsets: sources[index].partition?.offsets)
-    if let failure = sources[index].failure {
-      result.error = failure.code
-      return result
-    }
-    let partition = plan.partitions[index]
-    if request.readsCommitted { result.abortedTransactions = partition.batches.abortedTransactions }
-    guard !partition.batches.isEmpty else { return result }
-    result.records = RecordBytes(
-      converted[index].map { [$0] } ?? gaps.batches(for: partition.batches, from: sources[index].offset))
-    return result
-  }
-
   /// Some batches are stored in another format, and old clients read a third. That is written on a thread that may take its time.
   private func convert(_ next: @escaping () -> Void) {
     let isOld = call.header.version < FetchRequest.firstVersionWithBatches
@@ -598,7 +529,7 @@ final class FetchCall {
     guard !jobs.isEmpty else { return next() }
     hold?.note(plan.bytes + Self.leastReadBytes, for: call.caller.user, madeProgress: true)
     handlers.broker.gate.decompressions.run(for: call.caller.user, holding: plan.bytes) {
-      var capacity = FetchCall.maximumBytes
+      var capacity = FetchSize.usualBytes
       return try jobs.map {
         ($0.index, try $0.batches.converted(from: $0.offset, toMessages: isOld, capacity: &capacity))
       }

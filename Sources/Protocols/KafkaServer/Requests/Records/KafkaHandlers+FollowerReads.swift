@@ -128,7 +128,7 @@ extension KafkaHandlers {
   func largestAnswer(to request: FetchRequest, _ call: KafkaCall) -> Int {
     // Converted records keep the usual limit.
     let partitions = call.header.version < FetchRequest.firstVersionWithBatches ? 0 : request.partitionCount
-    let limit = FetchCall.maximumBytes(forPartitions: partitions, memory: broker.gate.memory)
+    let limit = FetchSize.limit(forPartitions: partitions, spareBytes: broker.gate.memory.spareBytes)
     return min(limit, isPlacedByLoad(request, call) ? consumerMoves.value.largestAnswerToGuest : .max)
   }
 
