@@ -123,7 +123,7 @@ sanitize: deps ## Run the tests without Kubernetes under ThreadSanitizer and Add
 
 bench: ## Build and run the benchmarks; BENCH="NAME..." chooses
 	@hack/deps --all
-	hack/build proglog EchoServer Benchmarks
+	hack/build proglog Benchmarks
 	sync # what the build has left for the disk to write would be measured
 	.build/release/Benchmarks $(BENCH)
 

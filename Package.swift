@@ -537,16 +537,9 @@ let benchmarkTargets: [Target] = [
   // The program that `make bench` runs; not in a package of its own, so that it can use `package` declarations.
   .executableTarget(
     name: "Benchmarks",
-    dependencies: [
-      "Authorization", "CAllocationCounter", "CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore,
-      nioPosix, unixSignals,
-    ],
+    dependencies: ["CommitLog", "LogFormat", "ReplicatedState", "TestSupport", nioCore, unixSignals],
     path: "Benchmarks",
-    exclude: ["Python", "CAllocationCounter", "CloudVolume", "EchoServer", "Go", "KafkaLoad", "README.md"]),
-  // Linked, it counts the allocations of its program.
-  .target(name: "CAllocationCounter", path: "Benchmarks/CAllocationCounter"),
-  .executableTarget(
-    name: "EchoServer", dependencies: ["RPCServer", nioCore, nioPosix, logging], path: "Benchmarks/EchoServer"),
+    exclude: ["Python", "CloudVolume", "Go", "KafkaLoad", "README.md"])
 ]
 
 let testTargets: [Target] = [

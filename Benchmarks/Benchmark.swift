@@ -26,14 +26,11 @@ struct Measurement {
   var peer: (name: String, value: Double)?
   /// The median of the rounds' ratios, ours by the peer's.
   var ratio: Double?
-  /// The most allocations that are allowed. Times have no bound, because they depend on the machine.
-  var bound: Double?
 
-  init(_ name: String, ours: Double, unit: String, bound: Double? = nil) {
+  init(_ name: String, ours: Double, unit: String) {
     self.name = name
     self.ours = ours
     self.unit = unit
-    self.bound = bound
   }
 
   /// Creates a measurement from values taken in turns, one pair a round.

@@ -1,23 +1,13 @@
 import FoundationEssentials
 import Glibc
-import TestSupport
 
 /// Runs the benchmarks, or those of the names that are given, and prints a table at the end. Figures are of this
 /// machine at this moment; the ratios are what can be compared.
 @main
 enum Benchmarks {
   static let all: [any Benchmark.Type] = [
-    AppendBenchmark.self, RecordBenchmark.self, ReadBenchmark.self, OpenBenchmark.self, UnaryEchoBenchmark.self,
-    StreamEchoBenchmark.self, HealthBenchmark.self, ProduceBenchmark.self, MemoryBenchmark.self,
-    ReplicatedUnaryBenchmark.self,
-    ReplicatedStreamBenchmark.self, WrittenBytesBenchmark.self, AllocationBenchmark.self, LaggingFollowerBenchmark.self,
-    AuthorizationBenchmark.self, SecureBenchmark.self, TracesBenchmark.self, IdleClusterBenchmark.self,
-    TopicsBenchmark.self, PartitionsBenchmark.self, KafkaBenchmark.self, QueueBenchmark.self, QueueStateBenchmark.self,
-    RegistryBenchmark.self,
-    EarlierReleaseBenchmark.self,
-    ColdReadBenchmark.self, ManifestBenchmark.self, AgedBenchmark.self,
-    IOThreadsBenchmark.self, MergeBenchmark.self, ScrapeBenchmark.self, LargeStateBenchmark.self,
-    MirrorBenchmark.self, SteadyBenchmark.self, NetworkBenchmark.self, VolumeBenchmark.self, CompactionBenchmark.self,
+    KafkaBenchmark.self, SteadyBenchmark.self, EarlierReleaseBenchmark.self, NetworkBenchmark.self,
+    VolumeBenchmark.self, CompactionBenchmark.self, AgedBenchmark.self,
   ]
 
   static func main() async throws {
@@ -45,15 +35,9 @@ enum Benchmarks {
     defer { try? FileManager.default.removeItem(atPath: directory) }
 
     let grpcGo = try await GRPCGo.build()
-    for peer in ["etcd", ServerCluster.natsServer] {
-      print(try await TestSupport.run("/usr/bin/env", [peer, "--version"]).output.prefix { $0 != "\n" })
-    }
     var table = ResultTable()
     // Print the results so far even if a benchmark fails.
-    defer {
-      print("\n\(table.lines.joined(separator: "\n"))\n")
-      for line in table.excesses { print(line) }
-    }
+    defer { print("\n\(table.lines.joined(separator: "\n"))\n") }
     for benchmark in all where isChosen(benchmark.name) {
       print("\(benchmark.name) …")
       fflush(nil)

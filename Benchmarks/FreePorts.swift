@@ -1,4 +1,5 @@
 import Glibc
+import TestSupport
 
 /// Ports of loopback that nobody listens on now, no two alike. Somebody else may take one before the server does for
 /// which it is meant, which then fails and says so.
@@ -18,7 +19,7 @@ func freePorts(_ count: Int) throws -> [Int] {
         bind(descriptor, $0, length) == 0 && getsockname(descriptor, $0, &length) == 0
       }
     }
-    guard bound else { throw SystemCallFailed(call: "bind", errno: errno) }
+    guard bound else { throw NeverHappened(description: "no free port: errno \(errno)") }
     return Int(UInt16(bigEndian: address.sin_port))
   }
 }

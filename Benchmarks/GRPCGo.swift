@@ -1,6 +1,6 @@
 import TestSupport
 
-/// The program of Benchmarks/Go: grpc-go's echo server, and the load on every server.
+/// The program of Benchmarks/Go: it loads servers through grpc-go.
 struct GRPCGo {
   private let path: String
 
@@ -8,13 +8,9 @@ struct GRPCGo {
     do {
       return GRPCGo(path: try await GoProgram(sources: "Benchmarks/Go", name: "grpcbench").path())
     } catch let error as NeverHappened {
-      throw NeverHappened(description: "`make deps` installs grpc-go and nats.go: \(error)")
+      throw NeverHappened(description: "`make deps` installs grpc-go: \(error)")
     }
   }
-
-  func echoServer() async throws -> EchoServerProcess { try await EchoServerProcess(path, ["serve"]) }
-
-  func healthServer() async throws -> EchoServerProcess { try await EchoServerProcess(path, ["serve-health"]) }
 
   /// A server or cluster, and with what calls to load it.
   struct Target {
@@ -32,12 +28,9 @@ struct GRPCGo {
   }
 
   /// Loads each target in turn; its turns, round by round.
-  ///
-  /// - Parameter environment: of the load.
-  func load(_ targets: [Target], _ load: Load, environment: [String: String] = [:]) async throws -> [[Turn]] {
+  func load(_ targets: [Target], _ load: Load) async throws -> [[Turn]] {
     let output = try await output(
-      ["load"] + load.arguments + targets.map(\.argument), within: load.limit(targets: targets.count),
-      environment: environment)
+      ["load"] + load.arguments + targets.map(\.argument), within: load.limit(targets: targets.count))
     var turns = [[Turn]](repeating: [], count: targets.count)
     for line in output.split(separator: "\n") {
       let values = line.split(separator: " ").compactMap { Double($0) }
@@ -50,17 +43,6 @@ struct GRPCGo {
     return turns
   }
 
-  /// The 99th percentile of calls that each wait for their answer, in milliseconds.
-  func latency(_ target: Target, callers: Int, seconds: Int) async throws -> Double {
-    let output = try await output(
-      ["latency", "-callers", "\(callers)", "-seconds", "\(seconds)", target.argument],
-      within: .seconds(60 + 2 * seconds))
-    guard let last = output.split(separator: " ").last, let microseconds = Double(last) else {
-      throw NeverHappened(description: "latency printed \"\(output)\"")
-    }
-    return microseconds / 1000
-  }
-
   /// The address of the node that leads, once the cluster is complete.
   func leader(of target: Target, within limit: Duration) async throws -> String {
     let target = Target(kind: target.kind, addresses: target.addresses)
@@ -68,50 +50,13 @@ struct GRPCGo {
       ["leader", "-within", "\(limit / .seconds(1))", target.argument], within: limit + .seconds(30))
   }
 
-  /// How many records a node has, once it has `least`.
-  func records(at address: String, kind: String, least: Int = 0) async throws -> Int {
-    let target = Target(kind: kind, addresses: [address])
-    let output = try await output(
-      ["await", "-within", "120", "-records", "\(least)", target.argument], within: .seconds(180))
-    guard let count = Int(output) else { throw NeverHappened(description: "await printed \"\(output)\"") }
-    return count
-  }
-
   /// Returns the program's output without the final newline. Its diagnostics go to the terminal.
-  private func output(
-    _ arguments: [String], within limit: Duration = .seconds(120), environment: [String: String] = [:]
-  ) async throws -> String {
-    let result = try await run(path, arguments, environment: environment, within: limit)
+  private func output(_ arguments: [String], within limit: Duration) async throws -> String {
+    let result = try await run(path, arguments, within: limit)
     guard result.status == 0 else {
       throw NeverHappened(description: "grpcbench \(arguments.joined(separator: " ")): \(result.errors)")
     }
     if !result.errors.isEmpty { print(result.errors, terminator: "") }
     return String(result.output.dropLast(result.output.hasSuffix("\n") ? 1 : 0))
-  }
-
-  /// A process that holds `count` idle connections to `address`; returned when all are open.
-  func idleConnections(_ count: Int, to address: String) async throws -> ChildProcess {
-    let child = try ChildProcess(path, ["idle", "-connections", "\(count)", address])
-    try await eventually("\(count) connections are open") {
-      guard child.isRunning else { throw NeverHappened(description: "idle connections: \(child.errors)") }
-      return child.output.hasPrefix("open \(count)\n") ? true : nil
-    }
-    return child
-  }
-}
-
-/// A server that prints its address first.
-final class EchoServerProcess {
-  let child: ChildProcess
-  let address: String
-
-  init(_ executable: String, _ arguments: [String] = []) async throws {
-    let child = try ChildProcess(executable, arguments)
-    self.child = child
-    address = try await eventually("\(executable) listens", within: .seconds(10)) {
-      guard child.isRunning else { throw NeverHappened(description: "\(executable) ended: \(child.errors)") }
-      let output = child.output
-      return output.hasSuffix("\n") ? String(output.dropLast()) : nil
-    }
   }
 }

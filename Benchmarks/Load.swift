@@ -6,10 +6,8 @@ struct Load {
   var recordsPerMessage = 1
   /// The number of records that a streaming caller may send without an answer.
   var recordsInFlight = 1024
-  /// The duration of a turn; with `records`, its maximum.
+  /// The duration of a turn.
   var seconds = 1.0
-  /// A turn ends after so many instead.
-  var records: Int?
   var rounds = 5
   /// Rounds that do not count.
   var warmUpRounds = 1
@@ -17,7 +15,7 @@ struct Load {
   var arguments: [String] {
     [
       "-callers", "\(callers)", "-bytes", "\(recordBytes)", "-batch", "\(recordsPerMessage)", "-in-flight",
-      "\(recordsInFlight)", "-seconds", "\(seconds)", "-records", "\(records ?? 0)", "-rounds", "\(rounds)", "-warm-up",
+      "\(recordsInFlight)", "-seconds", "\(seconds)", "-rounds", "\(rounds)", "-warm-up",
       "\(warmUpRounds)",
     ]
   }

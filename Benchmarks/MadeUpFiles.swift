@@ -17,7 +17,7 @@ struct MadeUpFiles {
   /// The last merge replaces the segments. The log is closed afterwards.
   ///
   /// - Parameter made: is given each file and its directory.
-  func add(to log: Log, in folderName: String, made: (MergedFile, ByteBuffer) throws -> Void = { _, _ in }) throws {
+  func add(to log: Log, in folderName: String, made: (MergedFile, ByteBuffer) throws -> Void) throws {
     func append(_ entry: RecordBatch) throws {
       let end = log.acceptedEnd
       try log.append([

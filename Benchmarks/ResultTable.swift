@@ -4,14 +4,6 @@ struct ResultTable {
 
   var measurements: [Measurement] = []
 
-  /// A line for each measurement that is over its bound.
-  var excesses: [String] {
-    measurements.compactMap { measurement in
-      guard let bound = measurement.bound, measurement.ours > bound else { return nil }
-      return "Over the bound of \(bound) \(measurement.unit): \(measurement.name), with \(measurement.ours)."
-    }
-  }
-
   var lines: [String] {
     let rows = [Self.header] + measurements.map(row)
     let widths = Self.header.indices.map { column in rows.map { $0[column].count }.max() ?? 0 }

@@ -1,6 +1,6 @@
 /// One target's results in one round, and the resources its processes used.
 struct Turn {
-  /// Records, calls or messages that were answered.
+  /// The number of records that were acknowledged.
   var records: Double
   var seconds: Double
   /// The CPU time of all of the target's processes, in user and kernel mode.

@@ -1,9 +1,11 @@
 import Foundation
 import TestSupport
 
-/// Counts the allocations of another process: CAllocationCounter as a library that is loaded before the program, with
+/// Counts the allocations of another process: allocation_counter.c as a library that is loaded before the program, with
 /// its count in a file that both processes see.
 struct AllocationCounter {
+  private static let source = "Tests/ClusterTests/Python/allocation_counter.c"
+
   private let library: String
   private let file: String
 
@@ -17,14 +19,9 @@ struct AllocationCounter {
   /// Builds the library, with the compiler that comes with Swift.
   static func build() async throws -> String {
     let path = Products.path("liballocationcounter.so")
-    let result = try await run(
-      "/usr/bin/env",
-      [
-        "clang", "-shared", "-fPIC", "-O2", "-I", "Benchmarks/CAllocationCounter/include", "-o", path,
-        "Benchmarks/CAllocationCounter/counter.c",
-      ])
+    let result = try await run("/usr/bin/env", ["clang", "-shared", "-fPIC", "-O2", "-o", path, source])
     guard result.status == 0 else {
-      throw NeverHappened(description: "Benchmarks/CAllocationCounter does not build: \(result.errors)")
+      throw NeverHappened(description: "\(source) does not build: \(result.errors)")
     }
     return path
   }

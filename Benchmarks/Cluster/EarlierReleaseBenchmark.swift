@@ -10,7 +10,7 @@ struct EarlierReleaseBenchmark: Benchmark {
   private static let rounds = 15
   private static let allocationRounds = 5
 
-  /// Those beside etcd and JetStream, by the number of nodes.
+  /// The loads are grouped by the number of nodes.
   private static let loads: [(nodes: Int, loads: [(name: String, kind: String, load: Load)])] = [
     (1, [1, 64, 256].map { ("one node, calls of \($0)", "produce", Load(callers: $0, rounds: rounds)) }),
     (
@@ -28,8 +28,8 @@ struct EarlierReleaseBenchmark: Benchmark {
     for commit in (try? FileManager.default.contentsOfDirectory(atPath: Self.releases)) ?? [] {
       let peer = String(commit.prefix(7))
       for (nodes, loads) in Self.loads {
-        let ours = try await ServerCluster.logd(environment, name: "beside-\(commit)-of-\(nodes)", size: nodes)
-        let earlier = try await ServerCluster.logd(
+        let ours = try await ServerCluster(environment, name: "beside-\(commit)-of-\(nodes)", size: nodes)
+        let earlier = try await ServerCluster(
           environment, program: "\(Self.releases)/\(commit)/logd", name: "\(commit)-of-\(nodes)", size: nodes)
         defer { withExtendedLifetime((ours, earlier)) {} }
         for (name, kind, load) in loads {
@@ -38,7 +38,9 @@ struct EarlierReleaseBenchmark: Benchmark {
           measurements += [
             Measurement(
               name, ours: turns[0].rates, peer: peer, values: turns[1].rates, unit: "records/s"),
-            .processorTime(turns[0], peer: peer, turns[1]),
+            Measurement(
+              "  the servers' processor time", ours: turns[0].processorMicroseconds, peer: peer,
+              values: turns[1].processorMicroseconds, unit: "µs a record"),
             Measurement(
               "  written to a disk", ours: written[0], peer: peer, values: written[1], unit: "bytes a byte"
             ),
@@ -64,8 +66,8 @@ struct EarlierReleaseBenchmark: Benchmark {
       for _ in 0..<Self.allocationRounds {
         try await rounds.append(
           (
-            ours.count(records: records, bytes: bytes, rounds: 1),
-            earlier.count(records: records, bytes: bytes, rounds: 1)
+            ours.count(records: records, bytes: bytes),
+            earlier.count(records: records, bytes: bytes)
           ))
       }
       for (role, node) in [("leader", \CountedCluster.Counts.leader), ("follower", \.follower)] {

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -12,12 +12,12 @@ func leader(arguments []string) error {
 	flags := flag.NewFlagSet("leader", flag.ExitOnError)
 	within := flags.Float64("within", 60, "seconds")
 	flags.Parse(arguments)
-	kind, addresses, _, err := parseTarget(flags.Arg(0))
+	_, addresses, _, err := parseTarget(flags.Arg(0))
 	if err != nil {
 		return err
 	}
 	return eventually(time.Duration(*within*float64(time.Second)), func() error {
-		address, err := kind.findLeader(addresses)
+		address, err := findLeader(addresses)
 		if err == nil {
 			fmt.Println(address)
 		}
@@ -25,27 +25,31 @@ func leader(arguments []string) error {
 	})
 }
 
-// await waits until a node has so many records, and prints how many it has.
-func await(arguments []string) error {
-	flags := flag.NewFlagSet("await", flag.ExitOnError)
-	within := flags.Float64("within", 60, "seconds")
-	records := flags.Uint64("records", 0, "how many")
-	flags.Parse(arguments)
-	kind, addresses, _, err := parseTarget(flags.Arg(0))
-	if err != nil {
-		return err
+// parseTarget splits KIND=ADDRESS[,ADDRESS...][/PID,...].
+func parseTarget(argument string) (target kind, addresses []string, processes string, err error) {
+	name, rest, _ := strings.Cut(argument, "=")
+	list, processes, _ := strings.Cut(rest, "/")
+	target, known := kinds[name]
+	if !known || list == "" {
+		err = fmt.Errorf("%q is not KIND=ADDRESS with produce or produce-stream", argument)
 	}
-	if kind.records == nil || len(addresses) != 1 {
-		return errors.New("await takes one address of a kind whose nodes count their records")
-	}
-	return eventually(time.Duration(*within*float64(time.Second)), func() error {
-		count, err := kind.records(addresses[0])
-		if err == nil && count < *records {
-			err = fmt.Errorf("%d records of %d", count, *records)
-		}
+	return target, strings.Split(list, ","), processes, err
+}
+
+// pollInterval is short beside the elections that are waited for.
+const pollInterval = 10 * time.Millisecond
+
+// eventually looks again until there is no error, and returns the last one when the time is over.
+func eventually(within time.Duration, look func() error) error {
+	deadline := time.Now().Add(within)
+	for {
+		err := look()
 		if err == nil {
-			fmt.Println(count)
+			return nil
 		}
-		return err
-	})
+		if time.Now().After(deadline) {
+			return fmt.Errorf("not within %v: %w", within, err)
+		}
+		time.Sleep(pollInterval)
+	}
 }

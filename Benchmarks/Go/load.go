@@ -6,16 +6,19 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"google.golang.org/grpc"
 )
 
 // target is a server or cluster under load.
 type target struct {
-	kind
+	kind      kind
 	name      string
 	addresses []string
 	processes processes
 	leader    string
-	session   session
+	// conn is shared by all callers.
+	conn *grpc.ClientConn
 }
 
 // electionTime is what a cluster may take, on a machine that does other things too, to have a leader again.
@@ -38,8 +41,7 @@ func load(arguments []string) error {
 	flags.IntVar(&order.bytes, "bytes", 128, "size of a record")
 	flags.IntVar(&order.batch, "batch", 1, "records of a streamed message")
 	flags.IntVar(&order.inFlight, "in-flight", 1024, "records that a streaming caller may send without an answer")
-	flags.Int64Var(&order.records, "records", 0, "records of a turn; 0: as many as its time allows")
-	seconds := flags.Float64("seconds", 1, "length of a turn; of one with a number of records, the longest")
+	seconds := flags.Float64("seconds", 1, "length of a turn")
 	rounds := flags.Int("rounds", 5, "rounds that count")
 	warmUp := flags.Int("warm-up", 1, "rounds before them")
 	flags.Parse(arguments)
@@ -83,8 +85,8 @@ func (t *target) take(order order) (outcome, error) {
 			// Writes that others have left pending must not count for this turn.
 			syscall.Sync()
 		}
-		result, err := order.run(t.session, t.processes)
-		leader, failure := t.findLeader(t.addresses)
+		result, err := order.run(t.kind, t.conn, t.processes)
+		leader, failure := findLeader(t.addresses)
 		if err == nil && failure == nil && leader == t.leader {
 			return result, nil
 		}
@@ -103,14 +105,14 @@ func (t *target) take(order order) (outcome, error) {
 func (t *target) connect() error {
 	var leader string
 	err := eventually(electionTime, func() (err error) {
-		leader, err = t.findLeader(t.addresses)
+		leader, err = findLeader(t.addresses)
 		return err
 	})
 	if err != nil || leader == t.leader {
 		return err
 	}
 	t.close()
-	t.session, err = t.open(leader)
+	t.conn, err = grpc.Dial(leader, grpc.WithInsecure(), grpc.WithBlock(), grpc.WithTimeout(10*time.Second))
 	if err == nil {
 		t.leader = leader
 	}
@@ -118,8 +120,8 @@ func (t *target) connect() error {
 }
 
 func (t *target) close() {
-	if t.session != nil {
-		t.session.close()
-		t.session, t.leader = nil, ""
+	if t.conn != nil {
+		t.conn.Close()
+		t.conn, t.leader = nil, ""
 	}
 }

@@ -8,28 +8,30 @@ import (
 	"google.golang.org/grpc"
 )
 
-var proglog = system{leader: proglogLeader, records: proglogRecords}
+// kind does one caller's part of a turn, and returns how many records were answered.
+type kind func(conn *grpc.ClientConn, turn *turn) (int, error)
 
-// callProduce makes calls of log.v1.Log/Produce, each with one record.
-func callProduce(conn *grpc.ClientConn, _ int, turn *turn) (int, error) {
-	request := produceRequest(turn.bytes, 1)
-	return callWhile(conn, turn, "/log.v1.Log/Produce", request, func(int) {})
+var kinds = map[string]kind{"produce": callProduce, "produce-stream": callProduceStream}
+
+// callProduce makes one call of log.v1.Log/Produce after the other, each with one record.
+func callProduce(conn *grpc.ClientConn, turn *turn) (int, error) {
+	var request wireMessage = produceRequest(turn.bytes, 1)
+	calls := 0
+	for ; turn.isRunning(); calls++ {
+		if err := conn.Invoke(turn, "/log.v1.Log/Produce", request, &ignored{}); err != nil {
+			return calls, err
+		}
+	}
+	return calls, nil
 }
 
-// callProduceStream makes one call of log.v1.Log/ProduceStream.
-func callProduceStream(conn *grpc.ClientConn, _ int, turn *turn) (int, error) {
-	request := produceRequest(turn.bytes, turn.batch)
-	return streamRequests(conn, turn, "/log.v1.Log/ProduceStream", func(int) wireMessage { return request })
-}
-
-// streamRequests makes one call whose messages, of one record or one batch each, follow one another without waiting, as
-// far as the window allows.
-func streamRequests(
-	conn *grpc.ClientConn, turn *turn, method string, request func(message int) wireMessage,
-) (int, error) {
+// callProduceStream makes one call of log.v1.Log/ProduceStream. Its messages, of one record or one batch each, follow
+// one another without waiting, as far as the window allows.
+func callProduceStream(conn *grpc.ClientConn, turn *turn) (int, error) {
+	var request wireMessage = produceRequest(turn.bytes, turn.batch)
 	ended, end := context.WithCancel(turn)
 	defer end()
-	stream, err := conn.NewStream(ended, &bidiStream, method)
+	stream, err := conn.NewStream(ended, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/log.v1.Log/ProduceStream")
 	if err != nil {
 		return 0, err
 	}
@@ -37,9 +39,9 @@ func streamRequests(
 	sent := make(chan int, 1)
 	go func() {
 		messages := 0
-		for ; turn.take(turn.batch); messages++ {
+		for ; turn.isRunning(); messages++ {
 			// Receiving has the reason, if the stream breaks.
-			if window.enter(ended) != nil || stream.SendMsg(request(messages)) != nil {
+			if window.enter(ended) != nil || stream.SendMsg(request) != nil {
 				break
 			}
 		}
@@ -63,7 +65,7 @@ func streamRequests(
 
 // produceRequest is `ProduceRequest{Record record = 1; repeated Record records = 2}` with `Record{bytes value = 1}`.
 func produceRequest(bytes, records int) encoded {
-	record := payload(make([]byte, bytes)).marshal()
+	record := appendField(nil, 1, make([]byte, bytes))
 	if records == 1 {
 		return appendField(nil, 1, record)
 	}
@@ -76,8 +78,7 @@ func produceRequest(bytes, records int) encoded {
 
 // nodeStatus has what is needed of proglog.admin.v1.GetStatusResponse.
 type nodeStatus struct {
-	endOffset uint64
-	members   []member
+	members []member
 }
 
 type member struct {
@@ -94,10 +95,7 @@ func (*nodeStatus) marshal() []byte { return nil }
 func (s *nodeStatus) unmarshal(data []byte) error {
 	*s = nodeStatus{}
 	return eachField(data, func(number int, value uint64, bytes []byte) error {
-		switch number {
-		case 13:
-			s.endOffset = value
-		case 14:
+		if number == 14 {
 			member, err := parseMember(bytes)
 			s.members = append(s.members, member)
 			return err
@@ -122,18 +120,15 @@ func parseMember(data []byte) (member, error) {
 	return result, err
 }
 
-func proglogStatus(address string) (nodeStatus, error) {
-	var status nodeStatus
-	err := ask(address, "/proglog.admin.v1.Admin/GetStatus", &ignored{}, &status)
-	return status, err
-}
-
-// proglogLeader asks the first node that answers; nodes that are down are members all the same.
-func proglogLeader(addresses []string) (string, error) {
+// findLeader asks the first node that answers; nodes that are down are members all the same.
+func findLeader(addresses []string) (string, error) {
+	if len(addresses) == 1 {
+		return addresses[0], nil
+	}
 	var status nodeStatus
 	var err error
 	for _, address := range addresses {
-		if status, err = proglogStatus(address); err == nil {
+		if err = ask(address, "/proglog.admin.v1.Admin/GetStatus", &ignored{}, &status); err == nil {
 			break
 		}
 	}
@@ -153,9 +148,4 @@ func proglogLeader(addresses []string) (string, error) {
 		return "", fmt.Errorf("%d voters of %d, leader %q", voters, len(addresses), leader)
 	}
 	return leader, nil
-}
-
-func proglogRecords(address string) (uint64, error) {
-	status, err := proglogStatus(address)
-	return status.endOffset, err
 }

@@ -3,8 +3,9 @@ package main
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"google.golang.org/grpc"
 )
 
 // order is what the callers of a turn are asked to do.
@@ -16,12 +17,8 @@ type order struct {
 	batch int
 	// inFlight is how many records a caller that streams may have sent without an answer.
 	inFlight int
-	// length of a turn; of one that ends after a number of records, the longest.
+	// length of a turn.
 	length time.Duration
-	// records of a turn, if it ends after so many.
-	records int64
-	// latencies takes that of each call; nil: nobody asks.
-	latencies chan<- time.Duration
 }
 
 // turn is one execution of an order.
@@ -30,16 +27,9 @@ type turn struct {
 	// Ends when the turn has taken far too long.
 	context.Context
 	start time.Time
-	left  atomic.Int64
 }
 
-// take reports whether count more records are to be sent.
-func (t *turn) take(count int) bool {
-	if t.records > 0 {
-		return t.left.Add(-int64(count)) >= 0
-	}
-	return time.Since(t.start) < t.length
-}
+func (t *turn) isRunning() bool { return time.Since(t.start) < t.length }
 
 // answerTime is what the answers of a turn may take beyond its length: far more than a busy disk takes.
 const answerTime = 60 * time.Second
@@ -52,7 +42,7 @@ type outcome struct {
 }
 
 // run returns when all callers have all their answers. The processes' usage is that of the turn.
-func (o order) run(session session, processes processes) (outcome, error) {
+func (o order) run(call kind, conn *grpc.ClientConn, processes processes) (outcome, error) {
 	before, err := processes.usage()
 	if err != nil {
 		return outcome{}, err
@@ -60,7 +50,6 @@ func (o order) run(session session, processes processes) (outcome, error) {
 	limit, cancel := context.WithTimeout(context.Background(), o.length+answerTime)
 	defer cancel()
 	turn := turn{order: o, Context: limit, start: time.Now()}
-	turn.left.Store(o.records)
 	completed := make([]int, o.callers)
 	errors := make([]error, o.callers)
 	var group sync.WaitGroup
@@ -68,7 +57,7 @@ func (o order) run(session session, processes processes) (outcome, error) {
 		group.Add(1)
 		go func(caller int) {
 			defer group.Done()
-			completed[caller], errors[caller] = session.run(caller, &turn)
+			completed[caller], errors[caller] = call(conn, &turn)
 		}(caller)
 	}
 	group.Wait()

@@ -25,25 +25,6 @@ func (codec) Marshal(v interface{}) ([]byte, error) { return v.(wireMessage).mar
 
 func (codec) Unmarshal(data []byte, v interface{}) error { return v.(wireMessage).unmarshal(data) }
 
-// payload is a message of one field: `bytes payload = 1`.
-type payload []byte
-
-func (p payload) marshal() []byte { return appendField(make([]byte, 0, fieldSize(p)), 1, p) }
-
-// unmarshal takes a slice of data, which grpc-go has made for this message alone.
-func (p *payload) unmarshal(data []byte) error {
-	if len(data) == 0 {
-		*p = nil
-		return nil
-	}
-	length, size := binary.Uvarint(data[1:])
-	if data[0] != 1<<3|2 || size <= 0 || length != uint64(len(data)-1-size) {
-		return errors.New("not a message of one field of bytes")
-	}
-	*p = data[1+size:]
-	return nil
-}
-
 // encoded is a request that was marshalled once and is sent again and again.
 type encoded []byte
 
@@ -57,8 +38,6 @@ type ignored struct{}
 func (ignored) marshal() []byte { return nil }
 
 func (ignored) unmarshal([]byte) error { return nil }
-
-func fieldSize(value []byte) int { return 1 + binary.MaxVarintLen32 + len(value) }
 
 func appendField(data []byte, number byte, value []byte) []byte {
 	var length [binary.MaxVarintLen64]byte

@@ -253,7 +253,7 @@ def run(folder: str, store: Store, size: int) -> None:
         spoil(nodes, store, single, int(os.environ.get("SECONDS_AWAY", "30")))
 
 
-def main(run: Callable[[str, Store, int], None]) -> None:
+def main() -> None:
     # So that the nodes and mounts go too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     folder = tempfile.mkdtemp(prefix="proglog-tiers-")
@@ -268,4 +268,4 @@ def main(run: Callable[[str, Store, int], None]) -> None:
 
 
 if __name__ == "__main__":
-    main(run)
+    main()

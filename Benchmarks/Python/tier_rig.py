@@ -30,22 +30,18 @@ eventually = functools.partial(launcher.eventually, tolerating=(OSError, Runtime
 class Exchange:
     """The last request on one connection."""
 
-    is_answered, is_for_file = True, False
+    is_answered = True
 
 
 class Store:
     """SeaweedFS as the nodes reach it. The proxy delays each request, counts it, and can be away."""
 
-    def __init__(self, folder: str, niceness: int = 0) -> None:
+    def __init__(self, folder: str) -> None:
         self.delay, self.is_away = 0.0, False
         self.requests: collections.Counter[str] = collections.Counter()
-        # The bytes of requests for merged files and of their answers, by "read" and "written".
-        self.file_bytes: collections.Counter[str] = collections.Counter()
-        self.lock = threading.Lock()
         unused = launcher.free_ports(2 * len(SEAWEED_PARTS))
         ports = {part: unused.pop() for part in SEAWEED_PARTS}
         self.port, self.filer = ports["s3"], f"http://127.0.0.1:{ports['filer']}/buckets"
-        self.master = f"http://127.0.0.1:{ports['master']}"
         os.makedirs(folder)
         identity = {"name": "tester", "actions": ["Admin", "Read", "Write", "List"],
                     "credentials": [{"accessKey": KEYS["AWS_ACCESS_KEY_ID"], "secretKey": KEYS["AWS_SECRET_ACCESS_KEY"]}]}
@@ -54,7 +50,7 @@ class Store:
         flags = [flag for part, port in ports.items() for flag in (f"-{part}.port={port}", f"-{part}.port.grpc={unused.pop()}")]
         with open(f"{folder}/log", "w") as log:
             self.process = subprocess.Popen(
-                ["nice", "-n", str(niceness), os.environ.get("WEED", "weed"), "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
+                [os.environ.get("WEED", "weed"), "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
                  f"-s3.config={folder}/s3.json", "-master.telemetry=false", "-s3.port.iceberg=0",
                  "-master.volumeSizeLimitMB=2000", "-volume.max=100", *flags],
                 stdout=log, stderr=log, cwd=folder)
@@ -65,10 +61,6 @@ class Store:
     def create_bucket(self) -> None:
         eventually("SeaweedFS has a bucket", lambda: self.ask_filer("POST", "tiers/") is not None, every=0.5)
         eventually("SeaweedFS serves S3", lambda: socket.create_connection(("127.0.0.1", self.port)), every=0.5).close()
-
-    def vacuum(self) -> None:
-        """Frees the space of deleted objects, which SeaweedFS by itself does only every 15 minutes."""
-        urllib.request.urlopen(f"{self.master}/vol/vacuum?garbageThreshold=0.5").close()
 
     def ask_filer(self, method: str, path: str, body: bytes | None = None) -> bytes:
         """Past S3, as a mistake or a fault of the store would go."""
@@ -95,12 +87,8 @@ class Store:
                 if is_request and exchange.is_answered:
                     line = bytes(buffer[:min(count, 300)]).split(b"\r")[0].decode(errors="replace")
                     self.requests["LIST" if "list-type" in line else line.split(" ")[0]] += 1
-                    exchange.is_for_file = "/files/" in line
                     time.sleep(self.delay)
                 exchange.is_answered = not is_request
-                if exchange.is_for_file:
-                    with self.lock:
-                        self.file_bytes["written" if is_request else "read"] += count
                 sink.sendall(buffer[:count])
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
@@ -176,9 +164,9 @@ def disk(folder: str, size: int) -> Iterator[str]:
 
 
 @contextlib.contextmanager
-def cluster(folder: str, store: Store, disk_bytes: int, flags: list[str], size: int = 3) -> Iterator[Cluster]:
+def cluster(folder: str, store: Store, disk_bytes: int, flags: list[str]) -> Iterator[Cluster]:
     with contextlib.ExitStack() as stack:
-        nodes = [Node(f"n{number}", stack.enter_context(disk(f"{folder}-{number}", disk_bytes)), store, flags) for number in range(size)]
+        nodes = [Node(f"n{number}", stack.enter_context(disk(f"{folder}-{number}", disk_bytes)), store, flags) for number in range(3)]
         made = Cluster(nodes)
         for node in nodes:
             stack.callback(node.kill)

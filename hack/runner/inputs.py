@@ -60,7 +60,7 @@ TEST_SUPPORT = files("Tests/TestSupport")
 SIMULATORS = TEST_SUPPORT + files("Sources/Simulators")
 RELEASE_BUILD = SOURCES + files("hack/build", "hack/link-check.cpp", "hack/release.ld")
 QUICK_BUILD = SOURCES + files("hack/quick", "hack/quick-frontend", "hack/choose-tests")
-ALL_SWIFT = SIMULATORS + files("*.swift", "Tests/CTestDefaults", "Benchmarks/CAllocationCounter")
+ALL_SWIFT = SIMULATORS + files("*.swift", "Tests/CTestDefaults")
 
 # The chart has the version of images and packages.
 VERSION = files("charts/proglog-operator/Chart.yaml")

@@ -15,7 +15,7 @@ from cluster import Logd
 from kafka_support import run
 from programs import LOGCTL, LOGD
 
-COUNTER = pathlib.Path(__file__).parents[3] / "Benchmarks/CAllocationCounter"
+COUNTER = pathlib.Path(__file__).with_name("allocation_counter.c")
 PARTITIONS = 100
 BATCH = clients.topic_batch([os.urandom(1000)], codec=0)
 
@@ -56,8 +56,7 @@ class Server:
 def server(tmp_path_factory):
     folder = tmp_path_factory.mktemp("allocations")
     library, counts = folder / "counter.so", folder / "counts"
-    command = ["clang", "-shared", "-fPIC", "-I", COUNTER / "include", "-o", library, COUNTER / "counter.c"]
-    subprocess.run(command, check=True)
+    subprocess.run(["clang", "-shared", "-fPIC", "-o", library, COUNTER], check=True)
     counts.write_bytes(bytes(8))
     environment = {"LD_PRELOAD": str(library), "ALLOCATION_COUNT_FILE": str(counts)}
     node = Logd(LOGD, folder, "n1", "--bootstrap", "--io-threads=0", environment=environment)

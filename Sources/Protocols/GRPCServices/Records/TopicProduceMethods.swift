@@ -9,7 +9,7 @@ import Tracing
 
 /// The produce methods of `log.v2`. This is a class because each request's closures capture it.
 final class TopicProduceMethods: ProduceMethods {
-  /// Less than for `log.v1`: producers of other topics wait behind it. `make bench BENCH=topics` shows how long.
+  /// This is less than for `log.v1`, because producers of other topics wait behind these bytes.
   static let maximumUnacknowledgedBytes = 1 << 20
 
   private let appender: Appender

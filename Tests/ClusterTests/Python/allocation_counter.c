@@ -1,9 +1,10 @@
-#include "CAllocationCounter.h"
+// Loaded with LD_PRELOAD, this counts the allocations of a process.
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -28,8 +29,6 @@ __attribute__((constructor)) static void share(void) {
 }
 
 static void add(void) { atomic_fetch_add_explicit(count, 1, memory_order_relaxed); }
-
-uint64_t callocationcounter_count(void) { return atomic_load_explicit(count, memory_order_relaxed); }
 
 void *malloc(size_t size) {
   add();
