@@ -28,7 +28,8 @@ enum ComparisonScript {
     let result = try await TestSupport.run(
       ".venv/bin/python", ["-B", "Benchmarks/Python/\(script)", environment.directory],
       environment: [
-        "PYTHONPATH": "Tests/ClusterTests/Python", "LOGD": Products.path("logd"), "LOGCTL": Products.path("logctl"),
+        "PYTHONPATH": "Tests/ClusterTests/Python:Tests/Scenarios", "LOGD": Products.path("logd"),
+        "LOGCTL": Products.path("logctl"),
       ], within: .seconds(3 * 3600))
     guard result.status == 0 else { throw NeverHappened(description: "\(script): \(result.errors)\(result.output)") }
     return result.output

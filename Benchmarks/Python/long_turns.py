@@ -26,8 +26,8 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Tests/ClusterTests/Python"))
 from cluster import Logd, eventually, tls_flags  # noqa: E402
-from tier_rig import PROGRAMS  # noqa: E402
 
+PROGRAMS = os.environ.get("PROGLOG_PROGRAMS", ".build/release")
 LOGD, LOGCTL = (os.environ.get(name.upper(), f"{PROGRAMS}/{name}") for name in ("logd", "logctl"))
 TIMEOUT_SECONDS, LIMIT_MILLISECONDS = 120, 50
 # 65,000 partitions, and as many other rows as the default limits of their tables allow, or as can be made in seconds.

@@ -17,11 +17,10 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Message, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import TIMEOUT
 from network_kafka import KafkaRig
-from network_rig import ProgLogRig, Rig, isolate, settings
+from network_rig import ProgLogRig, Rig, create, isolate, settings
 
 LINK_BYTES_A_SECOND = 2_000_000
 FAR_ROUND_TRIP_MILLISECONDS = 40
@@ -44,12 +43,6 @@ BACKLOG_CONSUMERS = 6
 STEADY_BYTES_A_SECOND = 500_000
 # The values by name and unit.
 Figures = dict[tuple[str, str], float]
-
-
-def create(partitions: dict[str, int]) -> None:
-    admin = AdminClient(settings())
-    for future in admin.create_topics([NewTopic(name, count) for name, count in partitions.items()]).values():
-        future.result(TIMEOUT)
 
 
 def open_consumer(topic: str, partitions: int) -> contextlib.closing[Consumer]:

@@ -11,7 +11,7 @@ from pathlib import Path
 Inputs = tuple[tuple[str, ...], ...]
 
 PYTHON_TESTS = "Tests/ClusterTests/Python"
-PYTHON_BENCHMARKS = "Benchmarks/Python"
+SCENARIOS = "Tests/Scenarios"
 IMPORT = re.compile(r"^\s*(?:from|import) ([\w, ]+)", re.MULTILINE)
 QUOTED_SCRIPT = re.compile(r"(\w+)\.py\"")
 QUOTED_PAGE = re.compile(r"(\w[\w/-]*\.md)\"")
@@ -31,7 +31,7 @@ def scripts(*paths: str) -> Inputs:
 
     It finds a script or a page by its name in an import or a string, so it misses a name that is put together.
     """
-    modules = {file.stem: file for file in programs_in(PYTHON_TESTS, PYTHON_BENCHMARKS)}
+    modules = {file.stem: file for file in programs_in(PYTHON_TESTS, SCENARIOS)}
     pending = list(programs_in(*paths))
     seen = set(pending)
     found = set(paths)
@@ -130,8 +130,8 @@ def upgrade(part: str) -> Inputs:
 
 
 def all_tests() -> Inputs:
-    """Returns the files of the tests that need no Kubernetes."""
-    others = ("Tests/Alerts", "Tests/Kind", "Tests/KubernetesTests", "Tests/Terraform")
+    """Returns the files of the tests that need no Kubernetes and are no stages of their own."""
+    others = ("Tests/Alerts", "Tests/Kind", "Tests/KubernetesTests", SCENARIOS, "Tests/Terraform")
     folders = (str(path) for path in Path("Tests").iterdir() if str(path) not in others)
     # Whole folders, because the client's tests read its DocC pages.
     return TOOLCHAIN + CHARTS + PYTEST + TEST_RUNNER + python("Fuzzing", *folders) + files("Sources")

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from runner import inputs, machine
-from runner.inputs import PYTHON_BENCHMARKS, PYTHON_TESTS, QUICK_BUILD, RELEASE_BUILD, Inputs, files
+from runner.inputs import PYTHON_TESTS, QUICK_BUILD, RELEASE_BUILD, SCENARIOS, Inputs, files
 from runner.machine import KAFKA, ROOT, SEAWEEDFS, Requirement
 from runner.parts import PROCESSORS
 
@@ -186,7 +186,7 @@ def scenarios(given: Mapping[str, str]) -> Iterator[Stage]:
         return Stage(name, [*PYTHON, script, *arguments], used, ["build"], programs, required)
 
     def with_java(stage: Stage) -> Stage:
-        return replace(stage, inputs=stage.inputs + files("Benchmarks/KafkaLoad/Tail.java"))
+        return replace(stage, inputs=stage.inputs + files(f"{SCENARIOS}/Tail.java"))
 
     yield comparison("openapi", "http_openapi.py", given.get("EXAMPLES", "1000"))
     yield comparison("schemas", "schema_comparison.py", given.get("ROUNDS", "5"))
@@ -203,14 +203,14 @@ def scenarios(given: Mapping[str, str]) -> Iterator[Stage]:
     used = inputs.CLUSTER_TESTS + files("manifests/monitoring")
     yield swift("monitoring", "ClusterTests.ReplicationTests/MetricsTests", used, KAFKA, **variables)
 
-    yield with_java(python("disk-faults", f"{PYTHON_BENCHMARKS}/half_broken_disk.py", [], ROOT))
-    yield with_java(python("follower-faults", f"{PYTHON_BENCHMARKS}/follower_faults.py", [".build"], ROOT))
-    yield python("power-faults", f"{PYTHON_BENCHMARKS}/power_cuts.py", [], ROOT)
-    yield python("greedy", f"{PYTHON_BENCHMARKS}/greedy_user.py", [given.get("SECONDS", "60")])
+    yield with_java(python("disk-faults", f"{SCENARIOS}/half_broken_disk.py", [], ROOT))
+    yield with_java(python("follower-faults", f"{SCENARIOS}/follower_faults.py", [".build"], ROOT))
+    yield python("power-faults", f"{SCENARIOS}/power_cuts.py", [], ROOT)
+    yield python("greedy", f"{SCENARIOS}/greedy_user.py", [given.get("SECONDS", "60")])
     narrowing = ["-k", given["FILTER"]] if "FILTER" in given else []
     mirror = python("mirror", f"{PYTHON_TESTS}/mirror_from_kafka.py", narrowing, KAFKA)
     yield replace(mirror, evidence=r"Ran [1-9]\d* tests?")
-    yield python("tier", f"{PYTHON_BENCHMARKS}/tier_load.py", [given.get("GB", "20")], SEAWEEDFS, ROOT)
+    yield python("tier", f"{SCENARIOS}/tier_load.py", [given.get("GB", "20")], SEAWEEDFS, ROOT)
 
 
 def long_forms() -> Iterator[Stage]:

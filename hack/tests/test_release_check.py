@@ -177,8 +177,8 @@ def test_the_stages_of_this_repository_depend_on_what_they_run(monkeypatch):
     assert [path for path in paths if "*" not in path and not Path(path.removeprefix(":!")).exists()] == []
     for path, users in {
         "Benchmarks/Python/steady_plot.py": set(),
-        "Benchmarks/Python/network_delay.py": {"follower-faults"},
-        "Benchmarks/Python/tier_rig.py": {"tier"},
+        "Tests/Scenarios/network_delay.py": {"follower-faults"},
+        "Tests/Scenarios/tier_rig.py": {"tier"},
         "Tests/Kind/test_nodes.py": {"kind", "long-kind"},
         "Tests/Kind/test_upgrade.py": {"upgrade-kind"},
         "Tests/Terraform/test_modules.py": set(),

@@ -1,4 +1,4 @@
-"""Clients that ask a node of logins.py for much and take little, for client_memory.py and Benchmarks/Python/greedy_user.py.
+"""Clients that ask a node of logins.py for much and take little, for client_memory.py and Tests/Scenarios/greedy_user.py.
 
 They are written on sockets, because libraries read their answers. A user logs in with the certificate that has its name.
 """

@@ -18,8 +18,7 @@ from collections.abc import Callable, Iterator
 from confluent_kafka import Consumer, Producer
 
 from cluster import eventually
-from network_load import create
-from network_rig import CLIENTS, PORTS, Host, ProgLogRig, isolate, run, settings, shape
+from network_rig import CLIENTS, PORTS, Host, ProgLogRig, create, isolate, run, settings, shape
 
 TOPIC = "orders"
 PARTITIONS = 4
@@ -31,7 +30,7 @@ SLOW_LINK = "tbf rate 50000bps burst 32kb latency 50ms"
 KAFKA_CONSUMERS = 3
 FAULT_SECONDS = 20
 LONGEST_DELAY_SECONDS = 12
-TAIL = pathlib.Path(__file__).parents[1] / "KafkaLoad/Tail.java"
+TAIL = pathlib.Path(__file__).with_name("Tail.java")
 
 
 class Reader:

@@ -13,6 +13,8 @@ import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from confluent_kafka.admin import AdminClient, NewTopic
+
 from cluster import TIMEOUT, Logd, Program, eventually
 
 VOTERS = 3
@@ -64,6 +66,12 @@ def settings(**more: Any) -> dict[str, Any]:
     servers = ",".join(f"{Host(number).address}:{PORTS['kafka']}" for number in range(VOTERS))
     chosen = {"bootstrap_servers": servers, **more}
     return {"log_level": 0, **{name.replace("_", "."): value for name, value in chosen.items()}}
+
+
+def create(partitions: dict[str, int]) -> None:
+    admin = AdminClient(settings())
+    for future in admin.create_topics([NewTopic(name, count) for name, count in partitions.items()]).values():
+        future.result(TIMEOUT)
 
 
 def has_netem() -> bool:

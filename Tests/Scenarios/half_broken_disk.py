@@ -40,7 +40,7 @@ int fdatasync(int descriptor) {
 }
 """
 # `hack/deps` installs the jars.
-TAIL = pathlib.Path(__file__).parents[1] / "KafkaLoad/Tail.java"
+TAIL = pathlib.Path(__file__).with_name("Tail.java")
 
 
 def run(*command: object) -> None:
