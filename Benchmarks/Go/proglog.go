@@ -122,9 +122,6 @@ func parseMember(data []byte) (member, error) {
 
 // findLeader asks the first node that answers; nodes that are down are members all the same.
 func findLeader(addresses []string) (string, error) {
-	if len(addresses) == 1 {
-		return addresses[0], nil
-	}
 	var status nodeStatus
 	var err error
 	for _, address := range addresses {
