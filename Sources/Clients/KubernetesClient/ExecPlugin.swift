@@ -98,7 +98,7 @@ extension ClusterConfiguration {
     if let tlsServerName { cluster["tls-server-name"] = .string(tlsServerName) }
     if !verifiesServer { cluster["insecure-skip-tls-verify"] = true }
     if let certificateAuthority {
-      cluster["certificate-authority-data"] = .string(Base64.encode(try certificateAuthority.read()))
+      cluster["certificate-authority-data"] = .string(Data(try certificateAuthority.read()).base64EncodedString())
     }
     if let proxy { cluster["proxy-url"] = .string(proxy.url) }
     return cluster

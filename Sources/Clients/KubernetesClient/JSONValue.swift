@@ -157,7 +157,3 @@ struct YAMLValue: Decodable {
     return .string(text)
   }
 }
-
-enum Base64 {
-  static func encode(_ bytes: [UInt8]) -> String { Data(bytes).base64EncodedString() }
-}
