@@ -23,9 +23,9 @@ struct JobCommand {
       "DELIVERY": "\(job.deliveryCount)",
     ]
     own["TIMESTAMP"] = job.record.timestampMilliseconds?.description
-    own["KEY"] = job.key.map(Self.encoded)
+    own["KEY"] = job.key?.percentEncoded
     let headers = job.record.headers.map { header -> String in
-      header.name.percentEncoded + (header.value.map { "=" + Self.encoded($0) } ?? "")
+      header.name.percentEncoded + (header.value.map { "=" + $0.percentEncoded } ?? "")
     }
     own["HEADERS"] = headers.joined(separator: "&")
     if job.value == nil { own["TOMBSTONE"] = "1" }
@@ -34,13 +34,6 @@ struct JobCommand {
     var environment = self.inherited.filter { !$0.key.hasPrefix(Self.prefix) }
     for (name, value) in own where !omitted.contains(name) { environment[Self.prefix + name] = value }
     return environment
-  }
-
-  /// Keys and values need not be UTF-8.
-  private static func encoded(_ bytes: [UInt8]) -> String {
-    bytes.map { byte -> String in
-      byte < 0x80 ? String(Unicode.Scalar(byte)).percentEncoded : "%" + String(byte, radix: 16, uppercase: true)
-    }.joined()
   }
 
   /// Finds the usual reasons why a program does not start, before a delivery is spent on it.

@@ -12,7 +12,7 @@ struct JSONAddress {
   init(_ text: String, relativeTo base: String) throws {
     let reference = text.prefix { $0 != "#" }
     document = reference.isEmpty ? base : Self.resolve(reference, against: base[...])
-    fragment = Self.unescaped(text[reference.endIndex...].dropFirst())
+    fragment = String(decoding: text[reference.endIndex...].dropFirst().percentDecoded.bytes, as: UTF8.self)
     guard document.utf8.count + fragment.utf8.count <= Self.maximumBytes else {
       throw SchemaError("the address '\(text.prefix(60))' has more than \(Self.maximumBytes) bytes")
     }
@@ -42,21 +42,5 @@ struct JSONAddress {
   /// The result includes the colon, or is empty.
   private static func scheme(of text: Substring) -> Substring {
     text.prefix { $0 != "/" }.firstIndex(of: ":").map { text[...$0] } ?? text.prefix(0)
-  }
-
-  private static func unescaped(_ text: Substring) -> String {
-    var rest = Array(text.utf8)[...]
-    var bytes: [UInt8] = []
-    while let byte = rest.popFirst() {
-      if byte == UInt8(ascii: "%"), let high = rest.first?.hexDigitValue,
-        let low = rest.dropFirst().first?.hexDigitValue
-      {
-        bytes.append(high << 4 | low)
-        rest = rest.dropFirst(2)
-      } else {
-        bytes.append(byte)
-      }
-    }
-    return String(decoding: bytes, as: UTF8.self)
   }
 }

@@ -1,3 +1,5 @@
+import Basics
+
 /// Environment variables as OpenTelemetry defines them: an empty one counts as unset.
 struct OpenTelemetryVariables {
   private let environment: [String: String]
@@ -62,7 +64,8 @@ struct OpenTelemetryVariables {
     for (number, entry) in zip(1..., list(name)) {
       let parts = entry.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       let key = Self.trimmed(String(parts[0]))
-      guard parts.count == 2, !key.isEmpty, let value = Self.decoded(Self.trimmed(String(parts[1]))) else {
+      guard parts.count == 2, !key.isEmpty, let value = String(percentEncoded: Self.trimmed(String(parts[1]))[...])
+      else {
         warn(name, "entry \(number) is not KEY=VALUE; ignored")
         continue
       }
@@ -89,20 +92,5 @@ struct OpenTelemetryVariables {
   private static func trimmed(_ text: String) -> String {
     let isBlank = { (character: Character) in character.isWhitespace }
     return String(text.drop(while: isBlank).reversed().drop(while: isBlank).reversed())
-  }
-
-  private static func decoded(_ text: String) -> String? {
-    var bytes: [UInt8] = []
-    var rest = text.utf8[...]
-    while let byte = rest.popFirst() {
-      guard byte == UInt8(ascii: "%") else {
-        bytes.append(byte)
-        continue
-      }
-      guard rest.count >= 2, let value = UInt8(String(Substring(rest.prefix(2))), radix: 16) else { return nil }
-      bytes.append(value)
-      rest = rest.dropFirst(2)
-    }
-    return String(validating: bytes, as: UTF8.self)
   }
 }
