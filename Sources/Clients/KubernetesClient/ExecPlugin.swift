@@ -140,7 +140,7 @@ struct ExecCredential: Sendable, Hashable {
       throw wrong("answered with neither a token nor a certificate")
     }
     if let text = status["expirationTimestamp"]?.string {
-      guard let expiry = Date(rfc3339: text) else {
+      guard let expiry = try? Date(text, strategy: .iso8601) else {
         throw wrong("answered with the invalid expirationTimestamp \"\(text)\"")
       }
       self.expiry = expiry

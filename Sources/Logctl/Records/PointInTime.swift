@@ -1,6 +1,7 @@
 import ArgumentParser
 import FoundationEssentials
 import Glibc
+import LogFormat
 
 /// A moment as a person writes it: RFC 3339, a day, or a time ago, such as `90m`.
 struct PointInTime: Equatable {
@@ -32,9 +33,7 @@ struct PointInTime: Equatable {
 
   /// When a day begins where this program runs, as for `journalctl --since`.
   private static func day(_ text: String) -> Date? {
-    guard text.wholeMatch(of: /[0-9]{4}-[0-9]{2}-[0-9]{2}/) != nil, Self.utc("\(text)T00:00:00") != nil else {
-      return nil
-    }
+    guard Timestamp(rfc3339: "\(text)T00:00:00Z") != nil else { return nil }
     let parts = text.split(separator: "-").compactMap { Int32($0) }
     var time = tm()
     (time.tm_year, time.tm_mon, time.tm_mday) = (parts[0] - 1_900, parts[1] - 1, parts[2])
@@ -46,23 +45,9 @@ struct PointInTime: Equatable {
   /// RFC 3339 §5.6: all of the text, with letters in either case. A blank for the T is allowed there, and an offset without a colon
   /// is ISO 8601's.
   private static func rfc3339(_ text: String) -> Date? {
-    let form = /([0-9-]{10})[Tt ]([0-9:]{8})([.][0-9]+)?(?:[Zz]|([+-])([0-9]{2}):?([0-9]{2}))/
-    guard let match = text.wholeMatch(of: form)?.output, let local = Self.utc("\(match.1)T\(match.2)") else {
-      return nil
-    }
-    let fraction = match.3.flatMap { Double("0\($0)") } ?? 0
-    guard let sign = match.4, let hours = match.5.flatMap({ Int($0) }), let minutes = match.6.flatMap({ Int($0) })
-    else {
-      return local + fraction
-    }
-    guard hours < 24, minutes < 60 else { return nil }
-    return local + fraction - TimeInterval((hours * 60 + minutes) * (sign == "-" ? -60 : 60))
-  }
-
-  /// `2026-11-21T15:04:05` as if it were UTC; `nil` for what no calendar and no clock has.
-  private static func utc(_ text: String) -> Date? {
-    let style = Date.ISO8601FormatStyle()
-    guard let date = try? Date("\(text)Z", strategy: style), date.formatted(style) == "\(text)Z" else { return nil }
-    return date
+    let form = /[0-9-]{10}[Tt ][0-9:]{6}[0-5][0-9](?:[.][0-9]+)?(?:[Zz]|[+-][0-9]{2}:?[0-9]{2})/
+    guard text.wholeMatch(of: form) != nil, let time = Timestamp(rfc3339: text) else { return nil }
+    let (seconds, microseconds) = time.microseconds.quotientAndRemainder(dividingBy: 1_000_000)
+    return Date(timeIntervalSince1970: TimeInterval(seconds)) + TimeInterval(microseconds) / 1e6
   }
 }

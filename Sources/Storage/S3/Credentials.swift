@@ -82,7 +82,7 @@ extension IssuedCredentials {
     let token = try Credentials.checked(fields.sessionToken ?? fields.token, as: "the session token of \(issuer)")
     self.init(credentials: Credentials(id: id, secret: secret, token: token))
     guard let text = fields.expiration?.trimmed, !text.isEmpty else { return }
-    guard let date = Date(rfc3339: text),
+    guard let date = try? Date(text, strategy: .iso8601),
       let microseconds = Int64(exactly: (date.timeIntervalSince1970 * 1e6).rounded())
     else {
       throw ArchiveError("\(issuer) gave the Expiration \"\(text.asQuoted)\", not a time such as 2026-11-21T15:04:05Z")

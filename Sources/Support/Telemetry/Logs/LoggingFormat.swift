@@ -1,4 +1,5 @@
 import Basics
+import FoundationEssentials
 import Glibc
 package import Logging
 
@@ -105,17 +106,9 @@ struct LogTimestamp: Sendable {
 
   /// RFC 3339 in UTC with milliseconds: `2026-01-02T03:04:05.678Z`.
   var rfc3339: String {
-    var seconds = time_t(self.seconds)
-    var parts = tm()
-    gmtime_r(&seconds, &parts)
-    func padded(_ value: some BinaryInteger, _ width: Int = 2) -> String {
-      let digits = String(value)
-      return String(repeating: "0", count: max(0, width - digits.count)) + digits
-    }
-    // tm counts years from 1900 and months from 0.
-    let date = "\(padded(parts.tm_year + 1900, 4))-\(padded(parts.tm_mon + 1))-\(padded(parts.tm_mday))"
-    let time = "\(padded(parts.tm_hour)):\(padded(parts.tm_min)):\(padded(parts.tm_sec))"
-    return "\(date)T\(time).\(padded(self.milliseconds, 3))Z"
+    // Foundation would cut the fraction off a Double, which is often a millisecond too early.
+    let whole = Date(timeIntervalSince1970: TimeInterval(self.seconds)).formatted(.iso8601).dropLast()
+    return "\(whole).\(String(1000 + self.milliseconds).dropFirst())Z"
   }
 }
 
