@@ -112,12 +112,10 @@ struct LifetimeArgument: Equatable {
   private static let maximumSeconds: Int64 = 100 * 365 * 86_400
 
   init(argument: String) throws(ValidationError) {
-    let units: [Character: Int64] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
-    guard let last = argument.last, let unit = units[last], let number = UInt32(argument.dropLast()), number > 0,
-      Int64(number) * unit <= Self.maximumSeconds
+    guard let seconds = DurationText.seconds(in: argument.trimmingPrefix("+")), 1...Self.maximumSeconds ~= seconds
     else {
       throw ValidationError("'\(argument)' is not a valid lifetime: write a number and d, h, m or s, such as 90d")
     }
-    duration = .seconds(Int64(number) * unit)
+    duration = .seconds(seconds)
   }
 }

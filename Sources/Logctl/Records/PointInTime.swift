@@ -23,12 +23,7 @@ struct PointInTime: Equatable {
 
   /// `90m`, or `-90m`.
   private static func ago(_ text: String, _ now: Date) -> Date? {
-    let units: [Character: TimeInterval] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
-    let bare = text.hasPrefix("-") ? text.dropFirst() : text[...]
-    guard bare.first?.isNumber == true, let unit = bare.last.flatMap({ units[$0] }),
-      let number = UInt32(bare.dropLast())
-    else { return nil }
-    return now - TimeInterval(number) * unit
+    DurationText.seconds(in: text.trimmingPrefix("-")).map { now - TimeInterval($0) }
   }
 
   /// When a day begins where this program runs, as for `journalctl --since`.

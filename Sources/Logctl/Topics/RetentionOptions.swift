@@ -86,32 +86,6 @@ struct CleanupOptions: ParsableArguments {
   }
 }
 
-/// Times as people write them.
-enum DurationText {
-  private static let units: [(Character, Int64)] = [("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1)]
-
-  /// A whole number and a unit.
-  static func duration(argument: String) throws(ValidationError) -> Duration {
-    guard let unit = Self.units.first(where: { $0.0 == argument.last }),
-      let number = UInt32(digits: argument.dropLast()),
-      number > 0
-    else {
-      throw ValidationError("'\(argument)' is not a time: write a number and d, h, m or s, such as 7d")
-    }
-    return .seconds(Int64(number) * unit.1)
-  }
-
-  /// With the largest unit that leaves a whole number.
-  static func text(_ duration: Duration) -> String {
-    let milliseconds = duration.wholeMilliseconds
-    guard milliseconds < .max else { return "for ever" }
-    guard let (unit, seconds) = Self.units.first(where: { milliseconds.isMultiple(of: $0.1 * 1_000) }) else {
-      return "\(milliseconds)ms"
-    }
-    return "\(milliseconds / seconds / 1_000)\(unit)"
-  }
-}
-
 /// Sizes as people write them.
 enum ByteCount {
   private static let units: [(String, UInt64)] = [
