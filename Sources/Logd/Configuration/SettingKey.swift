@@ -1,3 +1,5 @@
+import Basics
+
 /// Everything that can be set. One name serves as flag (`--rpc-port`), key of the configuration file (`rpc-port`) and,
 /// upper-cased behind a prefix, as environment variable (`LOGD_RPC_PORT`). `SettingKey.setting` says what each is.
 package enum SettingKey: String, CaseIterable, Sendable {
@@ -105,24 +107,10 @@ package enum SettingKey: String, CaseIterable, Sendable {
 
   /// The key closest to a misspelt one, if any is close enough to be what was meant.
   package static func nearest(to name: String) -> SettingKey? {
-    let candidates = allCases.map { (key: $0, distance: editDistance(name, $0.rawValue)) }
-    guard let best = candidates.min(by: { $0.distance < $1.distance }) else { return nil }
-    return best.distance <= max(2, name.count / 4) ? best.key : nil
-  }
-
-  /// Levenshtein's distance.
-  private static func editDistance(_ left: String, _ right: String) -> Int {
-    let right = Array(right)
-    var row = Array(0...right.count)
-    for (i, character) in left.enumerated() {
-      var diagonal = row[0]
-      row[0] = i + 1
-      for j in right.indices {
-        let substitution = diagonal + (character == right[j] ? 0 : 1)
-        diagonal = row[j + 1]
-        row[j + 1] = min(substitution, row[j] + 1, row[j + 1] + 1)
-      }
+    let limit = max(2, name.count / 4)
+    let candidates = allCases.compactMap { key in
+      Array(name).editDistance(to: Array(key.rawValue), limit: limit).map { (key: key, distance: $0) }
     }
-    return row[right.count]
+    return candidates.min { $0.distance < $1.distance }?.key
   }
 }
