@@ -1,3 +1,4 @@
+import Basics
 import KubernetesClient
 
 /// Tells whether a document changed: 64-bit FNV-1a over it in a canonical order. No defence against somebody who wants
@@ -9,10 +10,7 @@ struct Fingerprint: Sendable, Hashable {
   init(_ text: String) { add(text) }
 
   /// 16 hexadecimal digits.
-  var text: String {
-    let digits = String(state, radix: 16)
-    return String(repeating: "0", count: 16 - digits.count) + digits
-  }
+  var text: String { state.hexadecimal }
 
   /// The kind first, then the size where there is one, so that no two values give the same bytes.
   private mutating func add(_ value: JSONValue) {

@@ -31,7 +31,7 @@ struct S3Request {
     host: String, region: String, service: String = "s3", _ credentials: Credentials, at time: Timestamp
   ) -> [String: String] {
     let (stamp, bodyHash) = (
-      time.rfc3339.filter { $0 != "-" && $0 != ":" }, body.withUnsafeReadableBytes { SHA256.hash(data: $0).hex }
+      time.rfc3339.filter { $0 != "-" && $0 != ":" }, body.withUnsafeReadableBytes { SHA256.hash(data: $0).hexadecimal }
     )
     var headers = headers.merging(["host": host, "x-amz-date": stamp, "x-amz-content-sha256": bodyHash]) { $1 }
     headers["x-amz-security-token"] = credentials.token
@@ -41,13 +41,13 @@ struct S3Request {
     let scope = [String(stamp.prefix(8)), region, service, "aws4_request"]
     let text = [
       "AWS4-HMAC-SHA256", stamp, scope.joined(separator: "/"),
-      SHA256.hash(data: Array(canonical.joined(separator: "\n").utf8)).hex,
+      SHA256.hash(data: Array(canonical.joined(separator: "\n").utf8)).hexadecimal,
     ].joined(separator: "\n")
     let signature = (scope + [text]).reduce(Array("AWS4\(credentials.secret)".utf8)) { key, part in
       Array(HMAC<SHA256>.authenticationCode(for: Array(part.utf8), using: SymmetricKey(data: key)))
     }
     headers["authorization"] =
-      "AWS4-HMAC-SHA256 Credential=\(credentials.id)/\(scope.joined(separator: "/")), SignedHeaders=\(names), Signature=\(signature.hex)"
+      "AWS4-HMAC-SHA256 Credential=\(credentials.id)/\(scope.joined(separator: "/")), SignedHeaders=\(names), Signature=\(signature.hexadecimal)"
     return headers
   }
 }
@@ -56,8 +56,4 @@ extension [String: String] {
   var formEncoded: String {
     sorted { $0.key < $1.key }.map { "\($0.percentEncoded)=\($1.percentEncoded)" }.joined(separator: "&")
   }
-}
-
-extension Sequence<UInt8> {
-  fileprivate var hex: String { map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
 }

@@ -26,11 +26,11 @@ package struct SpanID: Hashable, Sendable {
 }
 
 extension TraceID: CustomStringConvertible {
-  package var description: String { Hexadecimal.text(high) + Hexadecimal.text(low) }
+  package var description: String { high.hexadecimal + low.hexadecimal }
 }
 
 extension SpanID: CustomStringConvertible {
-  package var description: String { Hexadecimal.text(value) }
+  package var description: String { value.hexadecimal }
 }
 
 /// Identifies the current span to the programs that it calls (W3C Trace Context, level 1).
@@ -103,14 +103,6 @@ private struct HexadecimalReader {
       value = value << 4 | UInt64(digit)
     }
     return value
-  }
-}
-
-private enum Hexadecimal {
-  /// Sixteen digits.
-  static func text(_ value: UInt64) -> String {
-    let digits = String(value, radix: 16)
-    return String(repeating: "0", count: 16 - digits.count) + digits
   }
 }
 

@@ -1,3 +1,4 @@
+import Basics
 import CommitLog
 import ConfigFiles
 import LogFormat
@@ -18,7 +19,7 @@ package enum ClusterID {
 
 extension LogIncarnation {
   /// As the admin API writes it: 32 hexadecimal digits.
-  package var hexadecimal: String { Self.digits(high) + Self.digits(low) }
+  package var hexadecimal: String { high.hexadecimal + low.hexadecimal }
 
   /// nil unless the text is 32 hexadecimal digits. The hyphens of a UUID, as logs and `logctl log` show it, may be
   /// among them.
@@ -29,10 +30,5 @@ extension LogIncarnation {
       let low = UInt64(String(decoding: digits[16...], as: UTF8.self), radix: 16)
     else { return nil }
     self.init(high: high, low: low)
-  }
-
-  private static func digits(_ value: UInt64) -> String {
-    let text = String(value, radix: 16)
-    return String(repeating: "0", count: 16 - text.count) + text
   }
 }

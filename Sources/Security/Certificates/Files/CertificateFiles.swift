@@ -90,7 +90,7 @@ package struct CertificateSummary: Sendable {
     issuer = "\(certificate.issuer)"
     isAuthority = TrustBundle.reasonNotToSign(certificate) == nil
     identity = Result { () throws(IdentityError) in try CertificateIdentity(certificate) }
-    serialNumber = Hexadecimal.text(certificate.serialNumber.bytes)
+    serialNumber = certificate.serialNumber.bytes.hexadecimal
     notBefore = certificate.notValidBefore
     notAfter = certificate.notValidAfter
     fingerprint = certificate.fingerprint

@@ -1,3 +1,4 @@
+import Basics
 import Crypto
 package import X509
 
@@ -24,7 +25,7 @@ package struct CertificateAuthority: Sendable {
     guard lifetime >= .seconds(1) else { throw .invalidLifetime(lifetime) }
     let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
     let identifier = SubjectKeyIdentifier(hash: key.publicKey)
-    let fullName = "\(name) \(Hexadecimal.text(identifier.keyIdentifier.prefix(4)))"
+    let fullName = "\(name) \(identifier.keyIdentifier.prefix(4).hexadecimal)"
     try SubjectName.validate(fullName)
     do {
       let subject = try DistinguishedName { CommonName(fullName) }

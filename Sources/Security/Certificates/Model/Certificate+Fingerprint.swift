@@ -1,3 +1,4 @@
+import Basics
 import Crypto
 import SwiftASN1
 package import X509
@@ -6,7 +7,7 @@ extension Certificate {
   /// SHA-256 of its DER in lower-case hexadecimal, as `openssl x509 -fingerprint -sha256` without colons.
   package var fingerprint: String {
     // A certificate that was parsed can always be serialized.
-    (try? derBytes).map { Hexadecimal.text(SHA256.hash(data: $0)) } ?? ""
+    (try? derBytes).map { SHA256.hash(data: $0).hexadecimal } ?? ""
   }
 
   /// By the signature: names can be alike.
@@ -22,12 +23,5 @@ extension Certificate {
       try serializer.serialize(self)
       return serializer.serializedBytes
     }
-  }
-}
-
-/// Bytes as hexadecimal digits, in lower case.
-package enum Hexadecimal {
-  package static func text(_ bytes: some Sequence<UInt8>) -> String {
-    bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
   }
 }

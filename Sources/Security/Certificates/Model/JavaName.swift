@@ -1,3 +1,4 @@
+import Basics
 import SwiftASN1
 import X509
 
@@ -35,7 +36,7 @@ enum JavaName {
     let type = dotted(try ASN1ObjectIdentifier(derEncoded: parts[0]))
     let value = parts[1]
     guard let keyword = keywords[type], textTypes.contains(value.identifier), case .primitive(let bytes) = value.content
-    else { return "\(keywords[type] ?? type)=#\(Hexadecimal.text(value.encodedBytes))" }
+    else { return "\(keywords[type] ?? type)=#\(value.encodedBytes.hexadecimal)" }
     return "\(keyword)=\(escaped(decoded(bytes)))"
   }
 

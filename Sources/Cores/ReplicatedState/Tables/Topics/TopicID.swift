@@ -1,3 +1,4 @@
+import Basics
 import LogFormat
 
 /// Names one life of a topic: a topic that is created again under the same name has another one.
@@ -20,12 +21,7 @@ package struct TopicID: Comparable, Hashable, Sendable, CustomStringConvertible 
     self.init(high: high, low: low)
   }
 
-  package var description: String {
-    [high, low].map { half in
-      let digits = String(half, radix: 16)
-      return String(repeating: "0", count: 16 - digits.count) + digits
-    }.joined()
-  }
+  package var description: String { high.hexadecimal + low.hexadecimal }
 
   package static func < (left: TopicID, right: TopicID) -> Bool {
     (left.high, left.low) < (right.high, right.low)
