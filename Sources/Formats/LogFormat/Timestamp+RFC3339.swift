@@ -1,6 +1,7 @@
 extension Timestamp {
   /// A moment as RFC 3339 §5.6 writes it: `2026-11-21T15:04:05.25+02:00`. Letters may be small and the T a space, which a query may
   /// have as a plus; the offset may lack its colon or its minutes. Digits beyond microseconds are dropped.
+  /// Foundation's parser is no substitute: it takes February 30 and trailing text, and refuses small letters.
   package init?(rfc3339 text: some StringProtocol) {
     var reader = FieldReader(text)
     guard let year = reader.number(digits: 4), reader.take("-"),

@@ -3,6 +3,7 @@ import Glibc
 import Synchronization
 
 /// A running program, with all that it starts. Its errors go where ours go. Call ``finish()`` exactly once.
+/// swift-subprocess 1.0 would lose output that passes through a filter, and leave the program's children running.
 package final class ProcessGroup: Sendable {
   package struct StartFailure: Error, CustomStringConvertible {
     let number: Int32
