@@ -105,7 +105,7 @@ extension FuzzTarget {
     let read = try JSONRecords.produceRequest(body, now: epoch).records
     var expected = record
     expected.timestamp = Timestamp(milliseconds: record.timestamp.milliseconds)
-    if read != [expected], let value = record.value, value.withUnsafeReadableBytes(JSONScanner.isValue) {
+    if read != [expected], let value = record.value, value.withUnsafeReadableBytes(JSONReader.isValue) {
       // Only the white space of a value in JSON may change.
       let blanked = value.readableBytesView.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
       expected.value = ByteBuffer(bytes: blanked.drop { $0 <= 0x20 }.reversed().drop { $0 <= 0x20 }.reversed())

@@ -15,6 +15,16 @@ struct JSONTests {
   }
 
   @Test(arguments: [
+    ("-x", "a digit at column 2"), ("[\n\"a", "a closing quote at line 2, column 3"),
+    (#""\q""#, #"an escape such as \n or \u00e9 at column 3"#), (#""\u12x""#, #"\u00e9 at column 4"#),
+    (#""\udc00""#, "a surrogate pair at column 8"), ("[1 /* open", "',' or ']' at column 4"),
+    ("{/**/\"a\"//\n:/**/1} x", "the end at line 2, column 9"),
+  ])
+  func aMistakeIsNamedWithItsPlace(text: String, says: String) {
+    expectRefusal(says) { try ExactJSON(parsing: Array(text.utf8), allowsComments: true) }
+  }
+
+  @Test(arguments: [
     ("items.sku=B", true), ("items.0.sku=B", false), ("items.1.sku=B", true), ("price=12.5", true), ("price=12", false),
     ("id=9007199254740992", false), ("a.b=x=y", true), ("x=y", true), ("sku", true), ("SKU", false),
   ])

@@ -8,6 +8,10 @@ struct JSONReader {
   typealias BadBody = RecordMessages.BadBody
   private typealias Mistake = JSONScanner.Mistake
 
+  /// The maximum nesting depth of arrays and objects in one value. With a response's own three levels, this is less
+  /// than the 64 at which the strictest common parser, .NET's, rejects the whole response.
+  private static let maximumDepth = 60
+
   private let buffer: ByteBuffer
   /// It counts from the first readable byte.
   private var index = 0
@@ -21,13 +25,20 @@ struct JSONReader {
     buffer = body
   }
 
+  /// Whether the bytes are one value, which can stand in another JSON text as it is.
+  static func isValue(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    var scanner = JSONScanner(bytes)
+    do throws(Mistake) { try scanner.skipValue(levels: maximumDepth) } catch { return false }
+    return scanner.peek() == nil && bytes.isUTF8
+  }
+
   // MARK: Values
 
   /// Any value, without the white space around it.
   mutating func value() throws(BadBody) -> ByteBuffer {
     _ = peek()
     let start = index
-    try parse { scanner throws(Mistake) in try scanner.skipValue() }
+    try parse { scanner throws(Mistake) in try scanner.skipValue(levels: Self.maximumDepth) }
     return buffer.getSlice(at: buffer.readerIndex + start, length: index - start) ?? ByteBuffer()
   }
 
@@ -75,9 +86,8 @@ struct JSONReader {
 
   /// Throws unless only white space is left.
   mutating func end() throws(BadBody) {
-    try parse { scanner throws(Mistake) in
-      if scanner.peek() != nil { throw scanner.expected("the end of the body") }
-    }
+    guard peek() != nil else { return }
+    throw BadBody(description: "the body is not JSON: expected the end of the body at byte \(index + 1)")
   }
 
   // MARK: Scanning
@@ -113,12 +123,12 @@ struct JSONReader {
 
   private func describe(_ mistake: Mistake) -> BadBody {
     let position = "byte \(mistake.index + 1)"
-    guard let expected = mistake.expected else {
+    guard mistake.expected != .fewerLevels else {
       return BadBody(
-        description: "the value at \(position) has more than \(JSONScanner.maximumDepth) levels; send it as value_text")
+        description: "the value at \(position) has more than \(Self.maximumDepth) levels; send it as value_text")
     }
     let place = mistake.index < buffer.readableBytes ? position : "its end"
-    return BadBody(description: "the body is not JSON: expected \(expected) at \(place)")
+    return BadBody(description: "the body is not JSON: expected \(mistake.expected.rawValue) at \(place)")
   }
 
   /// Returns the error for a value of the wrong type, or the more useful syntax error if the value is not even JSON.

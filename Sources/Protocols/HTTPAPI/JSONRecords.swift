@@ -1,3 +1,4 @@
+import Basics
 import LogFormat
 import NIOCore
 
@@ -154,7 +155,7 @@ enum JSONRecords {
 
   /// Not the value `null`, which would read as a record without one.
   private static func standsAsItIs(_ value: UnsafeRawBufferPointer) -> Bool {
-    JSONScanner.isValue(value) && value.first { $0 > UInt8(ascii: " ") } != UInt8(ascii: "n")
+    JSONReader.isValue(value) && value.first { $0 > UInt8(ascii: " ") } != UInt8(ascii: "n")
   }
 
   /// An answer that exceeds a small node's memory for clients could never be sent. The largest record has this size in base64.

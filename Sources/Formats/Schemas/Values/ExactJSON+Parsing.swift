@@ -1,171 +1,118 @@
+import Basics
+
 extension ExactJSON {
   /// Reads RFC 8259, after a byte order mark if there is one.
   ///
   /// - Parameter allowsComments: Avro's Java library takes both kinds of C's comments in a schema.
   package init(parsing bytes: [UInt8], allowsComments: Bool = false) throws {
-    var parser = JSONParser(bytes: bytes, allowsComments: allowsComments)
-    _ = parser.take(word: "\u{FEFF}")
-    self = try parser.value(depth: 0)
-    parser.skipBlanks()
-    guard parser.position == bytes.count else { throw parser.expected("the end") }
+    self = try bytes.withUnsafeBytes { bytes in
+      var parser = JSONParser(scanner: JSONScanner(bytes), allowsComments: allowsComments)
+      _ = parser.scanner.take(word: "\u{FEFF}")
+      let value = try parser.value(depth: 0)
+      guard parser.peek() == nil else { throw parser.expected("the end") }
+      return value
+    }
   }
 }
 
+/// Builds the tree of a text from its scanner's tokens.
 private struct JSONParser {
-  let bytes: [UInt8]
+  var scanner: JSONScanner
   let allowsComments: Bool
-  var position = 0
   var budget = Budget()
-
-  /// Zero, which JSON has nowhere, stands for the end.
-  private var next: UInt8 { position < bytes.count ? bytes[position] : 0 }
 
   mutating func value(depth: Int) throws -> ExactJSON {
     try Limits.check(depth: depth, limit: Limits.jsonDepth)
     try budget.spend()
-    if punctuation("\"") { return .string(try restOfString()) }
-    if take("[") {
+    switch Unicode.Scalar(peek() ?? 0) {
+    case "\"": return .string(try string())
+    case "[":
+      scanner.index += 1
       var elements: [ExactJSON] = []
-      if punctuation("]") { return .array([]) }
-      repeat { elements.append(try value(depth: depth + 1)) } while punctuation(",")
+      if take("]") { return .array([]) }
+      repeat { elements.append(try value(depth: depth + 1)) } while take(",")
       guard take("]") else { throw expected("',' or ']'") }
       return .array(elements)
-    }
-    if take("{") {
+    case "{":
+      scanner.index += 1
       var members: [ExactJSON.Member] = []
-      if punctuation("}") { return .object([]) }
+      if take("}") { return .object([]) }
       repeat {
-        guard punctuation("\"") else { throw expected("a name in double quotes") }
-        let name = try restOfString()
-        guard punctuation(":") else { throw expected("':'") }
+        guard peek() == UInt8(ascii: "\"") else { throw expected("a name in double quotes") }
+        let name = try string()
+        guard take(":") else { throw expected("':'") }
         members.append(.init(name, try value(depth: depth + 1)))
-      } while punctuation(",")
+      } while take(",")
       guard take("}") else { throw expected("',' or '}'") }
       return .object(members)
+    case "-", "0"..."9":
+      let start = scanner.index
+      do { try scanner.skipNumber() } catch { throw expected("a digit") }
+      return .number(String(decoding: bytes(start..<scanner.index), as: UTF8.self))
+    case "n" where scanner.take(word: "null"): return .null
+    case "t" where scanner.take(word: "true"): return .bool(true)
+    case "f" where scanner.take(word: "false"): return .bool(false)
+    default: throw expected("a value")
     }
-    if next.isDigit || next == UInt8(ascii: "-") { return try number() }
-    if take(word: "null") { return .null }
-    if take(word: "true") { return .bool(true) }
-    if take(word: "false") { return .bool(false) }
-    throw expected("a value")
   }
 
-  private mutating func number() throws -> ExactJSON {
-    let start = position
-    _ = take("-")
-    if !take("0") { try digits() }
-    if take(".") { try digits() }
-    if take("e") || take("E") {
-      _ = take("+") || take("-")
-      try digits()
-    }
-    return .number(String(decoding: bytes[start..<position], as: UTF8.self))
-  }
-
-  private mutating func digits() throws {
-    guard next.isDigit else { throw expected("a digit") }
-    while next.isDigit { position += 1 }
-  }
-
-  private mutating func restOfString() throws -> String {
-    let start = position
-    var end = start
-    while end < bytes.count, bytes[end] >= 0x20, bytes[end] != UInt8(ascii: "\""), bytes[end] != UInt8(ascii: "\\") {
-      end += 1
-    }
-    position = end
+  private mutating func string() throws -> String {
+    let start = scanner.index
+    scanner.index = scanner.bytes.endOfUnescapedJSON(from: start + 1)
     // Most strings have no escape, and need no buffer.
-    if take("\"") { return try string(bytes[start..<end]) }
-    var text = Array(bytes[start..<end])
-    while !take("\"") {
-      guard next >= 0x20 else { throw expected("a closing quote") }
-      if !take("\\") {
-        text.append(next)
-        position += 1
-      } else if let byte = Self.byte(escapedAs: next) {
-        text.append(byte)
-        position += 1
-      } else {
-        var units = [try codeUnit()]
-        if UTF16.isLeadSurrogate(units[0]), take("\\") { units.append(try codeUnit()) }
-        guard let character = String(validating: units, as: UTF16.self) else { throw expected("a surrogate pair") }
-        text += character.utf8
+    if scanner.take(word: "\"") { return try string(bytes(start + 1..<scanner.index - 1)) }
+    scanner.index = start
+    var text: [UInt8]? = []
+    do { try scanner.scanString(into: &text) } catch {
+      // A mistake in the digits of an escape is shown where they begin.
+      if error.expected == .hexDigit {
+        while scanner.bytes[scanner.index - 1] != UInt8(ascii: "u") { scanner.index -= 1 }
+      }
+      switch error.expected {
+      case .endOfString: throw expected("a closing quote")
+      case .surrogate: throw expected("a surrogate pair")
+      default: throw expected(#"an escape such as \n or \u00e9"#)
       }
     }
-    return try string(text[...])
+    return try (text ?? []).withUnsafeBytes { try string($0) }
   }
 
-  private func string(_ text: ArraySlice<UInt8>) throws -> String {
-    guard let string = text.withUnsafeBufferPointer({ String(validating: $0, as: UTF8.self) }) else {
-      throw expected("UTF-8")
-    }
-    return string
+  private func string(_ text: UnsafeRawBufferPointer) throws -> String {
+    guard text.isUTF8 else { throw expected("UTF-8") }
+    return String(decoding: text, as: UTF8.self)
   }
 
-  private static func byte(escapedAs letter: UInt8) -> UInt8? {
-    switch Unicode.Scalar(letter) {
-    case "\"", "\\", "/": letter
-    case "b": 0x08
-    case "f": 0x0C
-    case "n": UInt8(ascii: "\n")
-    case "r": UInt8(ascii: "\r")
-    case "t": UInt8(ascii: "\t")
-    default: nil
-    }
+  private func bytes(_ range: Range<Int>) -> UnsafeRawBufferPointer { .init(rebasing: scanner.bytes[range]) }
+
+  /// Returns the next byte that is neither white space nor part of a comment.
+  mutating func peek() -> UInt8? {
+    while allowsComments, scanner.peek() == UInt8(ascii: "/"), takeComment() {}
+    return scanner.peek()
   }
 
-  private mutating func codeUnit() throws -> UInt16 {
-    guard take("u"), position + 4 <= bytes.count, next >= UInt8(ascii: "0"),
-      let unit = UInt16(String(decoding: bytes[position..<position + 4], as: UTF8.self), radix: 16)
-    else { throw expected(#"an escape such as \n or \u00e9"#) }
-    position += 4
-    return unit
-  }
-
-  mutating func skipBlanks() {
-    repeat {
-      while next <= 0x20, take(" ") || take("\n") || take("\r") || take("\t") {}
-    } while allowsComments && takeComment()
-  }
+  private mutating func take(_ punctuation: Unicode.Scalar) -> Bool { peek() != nil && scanner.take(punctuation) }
 
   /// A comment without an end stays, and is the place of the error.
   private mutating func takeComment() -> Bool {
-    let start = position
-    guard take("/") else { return false }
-    if take("/") {
-      position = bytes[position...].firstIndex(of: UInt8(ascii: "\n")) ?? bytes.count
+    let start = scanner.index
+    if scanner.take(word: "//") {
+      scanner.index = scanner.bytes[start...].firstIndex(of: UInt8(ascii: "\n")) ?? scanner.bytes.count
       return true
     }
-    if take("*") {
-      while position < bytes.count {
-        if take(word: "*/") { return true }
-        position += 1
+    if scanner.take(word: "/*") {
+      while scanner.index < scanner.bytes.count {
+        if scanner.take(word: "*/") { return true }
+        scanner.index += 1
       }
     }
-    position = start
+    scanner.index = start
     return false
   }
 
-  private mutating func punctuation(_ character: Unicode.Scalar) -> Bool {
-    skipBlanks()
-    return take(character)
-  }
-
-  private mutating func take(_ character: Unicode.Scalar) -> Bool {
-    guard next == UInt8(ascii: character) else { return false }
-    position += 1
-    return true
-  }
-
-  mutating func take(word: String) -> Bool {
-    guard bytes[position...].starts(with: word.utf8) else { return false }
-    position += word.utf8.count
-    return true
-  }
-
   func expected(_ what: String) -> SchemaError {
-    let line = bytes[..<position].count { $0 == UInt8(ascii: "\n") } + 1
-    let column = position - (bytes[..<position].lastIndex(of: UInt8(ascii: "\n")) ?? -1)
+    let before = scanner.bytes[..<scanner.index]
+    let line = before.count { $0 == UInt8(ascii: "\n") } + 1
+    let column = scanner.index - (before.lastIndex(of: UInt8(ascii: "\n")) ?? -1)
     return SchemaError("not JSON: expected \(what) at \(line > 1 ? "line \(line), " : "")column \(column)")
   }
 }

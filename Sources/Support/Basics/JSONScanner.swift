@@ -1,48 +1,54 @@
-import Basics
-
-/// The grammar of JSON (RFC 8259) on bytes in place. It allocates nothing, not even for a mistake: every value that is read
-/// from the log passes through it, and many are no JSON.
-struct JSONScanner {
-  struct Mistake: Error {
-    /// nil: the value is nested too deeply.
-    let expected: StaticString?
-    let index: Int
+/// The grammar of JSON (RFC 8259) on bytes in place. `JSONDecoder` loses the order of members and the digits of numbers.
+///
+/// It allocates nothing, not even for a mistake: every value that is read over HTTP passes through it, and many are no JSON.
+/// It does not check that the bytes are UTF-8.
+@usableFromInline
+package struct JSONScanner {
+  /// A raw value follows the word "expected" in an error.
+  package enum Expectation: String, Sendable {
+    case value = "a value"
+    case digit = "a digit"
+    case name = "a name in double quotes"
+    case colon = "':'"
+    case commaOrBrace = "',' or '}'"
+    case commaOrBracket = "',' or ']'"
+    case endOfString = #"the end of the string, or an escape such as \n,"#
+    case escape = #"one of " \ / b f n r t u"#
+    case hexDigit = "a hexadecimal digit"
+    case surrogate = "the other half of a surrogate pair"
+    case fewerLevels = "fewer levels"
   }
 
-  /// The maximum nesting depth of arrays and objects in one value. With a response's own three levels, this is less
-  /// than the 64 at which the strictest common parser, .NET's, rejects the whole response.
-  static let maximumDepth = 60
+  package struct Mistake: Error {
+    package let expected: Expectation
+    package let index: Int
+  }
 
-  private let bytes: UnsafeRawBufferPointer
-  private(set) var index: Int
+  @usableFromInline package let bytes: UnsafeRawBufferPointer
+  @usableFromInline package var index: Int
 
-  init(_ bytes: UnsafeRawBufferPointer, at index: Int = 0) {
+  @inlinable
+  package init(_ bytes: UnsafeRawBufferPointer, at index: Int = 0) {
     self.bytes = bytes
     self.index = index
   }
 
-  /// Whether the bytes are one value, which can stand in another JSON text as it is.
-  static func isValue(_ bytes: UnsafeRawBufferPointer) -> Bool {
-    var scanner = JSONScanner(bytes)
-    do throws(Mistake) { try scanner.skipValue() } catch { return false }
-    return scanner.peek() == nil && bytes.isUTF8
-  }
-
   // MARK: Grammar
 
-  mutating func skipValue(depth: Int = 0) throws(Mistake) {
+  /// - Parameter levels: how deeply arrays and objects may be nested.
+  package mutating func skipValue(levels: Int) throws(Mistake) {
     var nothing: [UInt8]?
     switch peek() ?? 0 {
     case UInt8(ascii: "\""): try scanString(into: &nothing)
     case UInt8(ascii: "{"), UInt8(ascii: "["):
-      guard depth < Self.maximumDepth else { throw Mistake(expected: nil, index: index) }
+      guard levels > 0 else { throw expected(.fewerLevels) }
       let isObject = bytes[index] == UInt8(ascii: "{")
       let closing: Unicode.Scalar = isObject ? "}" : "]"
       index += 1
       if take(closing) { return }
       repeat {
         if isObject { try scanName(into: &nothing) }
-        try skipValue(depth: depth + 1)
+        try skipValue(levels: levels - 1)
       } while try continues(until: closing)
     case UInt8(ascii: "t") where take(word: "true"): break
     case UInt8(ascii: "f") where take(word: "false"): break
@@ -53,26 +59,26 @@ struct JSONScanner {
 
   /// Passes what follows an element, and tells whether another one comes.
   @inline(__always)
-  mutating func continues(until closing: Unicode.Scalar) throws(Mistake) -> Bool {
+  package mutating func continues(until closing: Unicode.Scalar) throws(Mistake) -> Bool {
     if take(",") { return true }
-    guard take(closing) else { throw expected(closing == "}" ? "',' or '}'" : "',' or ']'") }
+    guard take(closing) else { throw expected(closing == "}" ? .commaOrBrace : .commaOrBracket) }
     return false
   }
 
   @inline(__always)
-  mutating func scanName(into name: inout [UInt8]?) throws(Mistake) {
-    guard peek() == UInt8(ascii: "\"") else { throw expected("a name in double quotes") }
+  package mutating func scanName(into name: inout [UInt8]?) throws(Mistake) {
+    guard peek() == UInt8(ascii: "\"") else { throw expected(.name) }
     try scanString(into: &name)
-    guard take(":") else { throw expected("':'") }
+    guard take(":") else { throw expected(.colon) }
   }
 
-  private mutating func skipNumber() throws(Mistake) {
+  package mutating func skipNumber() throws(Mistake) {
     _ = take(word: "-")
-    guard take(word: "0") || skipDigits() else { throw expected("a value") }
-    if take(word: "."), !skipDigits() { throw expected("a digit") }
+    guard take(word: "0") || skipDigits() else { throw expected(.value) }
+    if take(word: "."), !skipDigits() { throw expected(.digit) }
     guard take(word: "e") || take(word: "E") else { return }
     _ = take(word: "+") || take(word: "-")
-    guard skipDigits() else { throw expected("a digit") }
+    guard skipDigits() else { throw expected(.digit) }
   }
 
   private mutating func skipDigits() -> Bool {
@@ -85,14 +91,14 @@ struct JSONScanner {
   ///
   /// - Parameter text: gets the characters, unless it is nil.
   @inline(__always)
-  mutating func scanString(into text: inout [UInt8]?) throws(Mistake) {
+  package mutating func scanString(into text: inout [UInt8]?) throws(Mistake) {
     index += 1
     while true {
       let end = bytes.endOfUnescapedJSON(from: index)
       text?.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[index..<end]))
       index = end
       if take(word: "\"") { return }
-      guard take(word: "\\") else { throw expected(#"the end of the string, or an escape such as \n,"#) }
+      guard take(word: "\\") else { throw expected(.endOfString) }
       let scalar = try escaped()
       if scalar.isASCII { text?.append(UInt8(scalar.value)) } else { text?.append(contentsOf: scalar.utf8) }
     }
@@ -104,7 +110,7 @@ struct JSONScanner {
       index += 1
       return scalar
     }
-    guard take(word: "u") else { throw expected(#"one of " \ / b f n r t u"#) }
+    guard take(word: "u") else { throw expected(.escape) }
     let unit = try codeUnit()
     if let scalar = Unicode.Scalar(unit) { return scalar }
     // The grammar allows half of a surrogate pair, but it is no character, and many parsers refuse a text with one (RFC 7493, 2.1).
@@ -114,7 +120,7 @@ struct JSONScanner {
       pair.append(trail)
       return UTF16.decode(pair)
     }
-    throw expected("the other half of a surrogate pair")
+    throw expected(.surrogate)
   }
 
   private static func scalar(escapedAs letter: UInt8) -> Unicode.Scalar? {
@@ -132,7 +138,7 @@ struct JSONScanner {
   private mutating func codeUnit() throws(Mistake) -> UInt16 {
     var unit: UInt16 = 0
     for _ in 0..<4 {
-      guard let digit = current?.hexDigitValue else { throw expected("a hexadecimal digit") }
+      guard let digit = current?.hexDigitValue else { throw expected(.hexDigit) }
       unit = unit << 4 | UInt16(digit)
       index += 1
     }
@@ -141,27 +147,27 @@ struct JSONScanner {
 
   // MARK: Bytes
 
-  @inline(__always)
-  private var current: UInt8? { index < bytes.count ? bytes[index] : nil }
+  @inlinable @inline(__always)
+  var current: UInt8? { index < bytes.count ? bytes[index] : nil }
 
   /// The next byte that is not white space.
-  @inline(__always)
-  mutating func peek() -> UInt8? {
+  @inlinable @inline(__always)
+  package mutating func peek() -> UInt8? {
     while let byte = current, byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09 { index += 1 }
     return current
   }
 
   /// Whether this was next after white space, and is behind us now.
-  @inline(__always)
-  mutating func take(_ punctuation: Unicode.Scalar) -> Bool {
+  @inlinable @inline(__always)
+  package mutating func take(_ punctuation: Unicode.Scalar) -> Bool {
     guard peek() == UInt8(ascii: punctuation) else { return false }
     index += 1
     return true
   }
 
   /// Whether this was next, and is behind us now.
-  @inline(__always)
-  mutating func take(word: StaticString) -> Bool {
+  @inlinable @inline(__always)
+  package mutating func take(word: StaticString) -> Bool {
     let count = word.utf8CodeUnitCount
     guard count <= bytes.count - index else { return false }
     for place in 0..<count where bytes[index + place] != word.utf8Start[place] { return false }
@@ -169,19 +175,20 @@ struct JSONScanner {
     return true
   }
 
-  func expected(_ what: StaticString) -> Mistake { Mistake(expected: what, index: index) }
+  private func expected(_ what: Expectation) -> Mistake { Mistake(expected: what, index: index) }
 }
 
 extension UnsafeRawBufferPointer {
-  var isUTF8: Bool {
+  @available(macOS 26, iOS 26, *)
+  package var isUTF8: Bool {
     let units = assumingMemoryBound(to: UInt8.self)
     do { _ = try UTF8Span(validating: units.span) } catch { return false }
     return true
   }
 
   /// The place of the first byte from `start` on that a string of JSON must escape, or else the end.
-  @inline(__always)
-  func endOfUnescapedJSON(from start: Int) -> Int {
+  @inlinable @inline(__always)
+  package func endOfUnescapedJSON(from start: Int) -> Int {
     let ones: UInt64 = 0x0101_0101_0101_0101
     /// Sets the high bit of the first byte that is below `limit`, and of none before it.
     func mark(_ word: UInt64, below limit: UInt64) -> UInt64 { (word &- ones &* limit) & ~word & (ones &* 0x80) }
