@@ -32,11 +32,11 @@ struct TextTranscoder {
 
   init(isJSON: Bool = true) { self.isJSON = isJSON }
 
-  /// Appends the text in `chunk` to `text`; after a failure, the text before it.
+  /// Puts the text in `chunk` into `text`, which must be empty; after a failure, the text before it.
   ///
   /// - Parameter chunk: `nil` at the end of the input.
   mutating func transcode(_ chunk: [UInt8]?, into text: inout [UInt8]) throws(Failure) {
-    let bytes = self.held + (chunk ?? [])
+    let bytes = self.held.isEmpty ? chunk ?? [] : self.held + (chunk ?? [])
     self.held = []
     if self.encoding == nil, !self.isJSON, !bytes.isEmpty,
       !Self.marks.contains(where: { bytes.starts(with: $0) || $0.starts(with: bytes) })
@@ -48,7 +48,7 @@ struct TextTranscoder {
     }
     switch self.encoding {
     case nil: self.held = bytes
-    case .utf8: text += bytes
+    case .utf8: text = bytes
     case .utf16(let isLittleEndian):
       self.held = Array(try Self.decodeUTF16(bytes, isLittleEndian: isLittleEndian, into: &text))
       if chunk == nil, !self.held.isEmpty { throw .brokenUTF16 }
@@ -66,27 +66,20 @@ struct TextTranscoder {
     }
   }
 
+  /// Foundation's decoder is of no use for a stream: after a mistake, it does not return the text before it.
+  ///
   /// - Returns: the bytes of a last character that is not complete.
   private static func decodeUTF16(
     _ bytes: [UInt8], isLittleEndian: Bool, into text: inout [UInt8]
   ) throws(Failure) -> ArraySlice<UInt8> {
-    func unit(at place: Int) -> UInt16? {
-      guard place + 1 < bytes.count else { return nil }
-      let (first, second) = (UInt16(bytes[place]), UInt16(bytes[place + 1]))
-      return isLittleEndian ? second << 8 | first : first << 8 | second
+    var units = stride(from: 0, to: bytes.count - 1, by: 2).map { UInt16(bytes[$0]) << 8 | UInt16(bytes[$0 + 1]) }
+    if isLittleEndian { units = units.map(\.byteSwapped) }
+    if let last = units.last, UTF16.isLeadSurrogate(last) { units.removeLast() }
+    if Swift.transcode(
+      units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true, into: { text.append($0) })
+    {
+      throw .brokenUTF16
     }
-    var place = 0
-    while let first = unit(at: place) {
-      var value = UInt32(first)
-      if UTF16.isLeadSurrogate(first) {
-        guard let second = unit(at: place + 2) else { break }
-        guard UTF16.isTrailSurrogate(second) else { throw .brokenUTF16 }
-        value = 0x10000 + (UInt32(first & 0x3FF) << 10 | UInt32(second & 0x3FF))
-      }
-      guard let scalar = Unicode.Scalar(value) else { throw .brokenUTF16 }
-      UTF8.encode(scalar) { text.append($0) }
-      place += 2 * UTF16.width(scalar)
-    }
-    return bytes[place...]
+    return bytes[(2 * units.count)...]
   }
 }

@@ -1,3 +1,9 @@
+#if canImport(FoundationEssentials)
+import FoundationEssentials
+#else
+import Foundation
+#endif
+
 /// The text of a file that people edit, in whichever encoding their editor saved it.
 ///
 /// Windows' editors write UTF-8 with a byte order mark, or UTF-16 ("Unicode"); both are read. What is in no encoding that can be told
@@ -12,49 +18,39 @@ package struct EditedText: Hashable, Sendable {
 
   /// Without a byte order mark. Line ends are as they were found.
   package var text: String
+  /// Foundation does not say which mark it found, and a file that is changed must keep its encoding.
   package let encoding: Encoding
 
   package init(decoding bytes: [UInt8]) throws(EditedTextError) {
     if bytes.starts(with: [0xFF, 0xFE, 0, 0]) || bytes.starts(with: [0, 0, 0xFE, 0xFF]) { throw .utf32 }
-    if bytes.starts(with: [0xEF, 0xBB, 0xBF]) {
-      (text, encoding) = (try Self.utf8(bytes.dropFirst(3)), .utf8WithMark)
-    } else if bytes.starts(with: [0xFF, 0xFE]) {
-      (text, encoding) = (try Self.utf16(bytes.dropFirst(2), isLittleEndian: true), .utf16LittleEndian)
-    } else if bytes.starts(with: [0xFE, 0xFF]) {
-      (text, encoding) = (try Self.utf16(bytes.dropFirst(2), isLittleEndian: false), .utf16BigEndian)
-    } else {
-      // No text has a NUL; in UTF-16 every other byte of plain English is one.
-      guard !bytes.contains(0) else { throw .noText }
-      (text, encoding) = (try Self.utf8(bytes[...]), .utf8)
+    switch bytes.prefix(2) {
+    case [0xFF, 0xFE]: encoding = .utf16LittleEndian
+    case [0xFE, 0xFF]: encoding = .utf16BigEndian
+    default: encoding = bytes.starts(with: "\u{FEFF}".utf8) ? .utf8WithMark : .utf8
     }
+    let isUTF16 = encoding == .utf16LittleEndian || encoding == .utf16BigEndian
+    // Foundation would drop an odd last byte in silence.
+    if isUTF16, !bytes.count.isMultiple(of: 2) { throw .brokenUTF16 }
+    // No text has a NUL; in UTF-16 every other byte of plain English is one.
+    if encoding == .utf8, bytes.contains(0) { throw .noText }
+    guard let text = String(bytes: bytes, encoding: isUTF16 ? .utf16 : .utf8) else {
+      if isUTF16 { throw .brokenUTF16 }
+      // A line end is never within a character, so one of the lines is to blame.
+      let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+      throw .notUTF8(line: (lines.firstIndex { String(validating: $0, as: UTF8.self) == nil } ?? 0) + 1)
+    }
+    self.text = text
   }
 
   /// The text as its editor saves it.
   package var encoded: [UInt8] {
-    switch encoding {
+    let marked = "\u{FEFF}" + text
+    return switch encoding {
     case .utf8: Array(text.utf8)
-    case .utf8WithMark: [0xEF, 0xBB, 0xBF] + text.utf8
-    case .utf16LittleEndian: [0xFF, 0xFE] + text.utf16.flatMap { [UInt8(truncatingIfNeeded: $0), UInt8($0 >> 8)] }
-    case .utf16BigEndian: [0xFE, 0xFF] + text.utf16.flatMap { [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)] }
+    case .utf8WithMark: Array(marked.utf8)
+    case .utf16LittleEndian: Array(marked.data(using: .utf16LittleEndian) ?? Data())
+    case .utf16BigEndian: Array(marked.data(using: .utf16BigEndian) ?? Data())
     }
-  }
-
-  private static func utf8(_ bytes: ArraySlice<UInt8>) throws(EditedTextError) -> String {
-    if let text = String(validating: bytes, as: UTF8.self) { return text }
-    let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-    // A line end is never within a character, so that one of the lines is to blame.
-    let line = lines.firstIndex { String(validating: $0, as: UTF8.self) == nil } ?? 0
-    throw .notUTF8(line: line + 1)
-  }
-
-  private static func utf16(_ bytes: ArraySlice<UInt8>, isLittleEndian: Bool) throws(EditedTextError) -> String {
-    guard bytes.count.isMultiple(of: 2) else { throw .brokenUTF16 }
-    let units = stride(from: bytes.startIndex, to: bytes.endIndex, by: 2).map { place in
-      let (first, second) = (UInt16(bytes[place]), UInt16(bytes[place + 1]))
-      return isLittleEndian ? second << 8 | first : first << 8 | second
-    }
-    guard let text = String(validating: units, as: UTF16.self) else { throw .brokenUTF16 }
-    return text
   }
 }
 
