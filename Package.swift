@@ -103,8 +103,8 @@ let fuzzers: [(folder: String, dependencies: [Target.Dependency])] = [
       "ReplicatedState", "Telemetry", nioCore, nioEmbedded, swiftProtobuf,
     ] + serverTargets
   ),
-  ("KubernetesClient", ["KubernetesClient", nioCore]),
-  ("Clients", ["KafkaClient", "ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
+  ("KubernetesClient", ["Basics", "KubernetesClient", nioCore]),
+  ("Clients", ["Basics", "KafkaClient", "ProgLogClient", "Logctl", "ProgLogAPI", grpcCore, swiftProtobuf]),
   ("Operator", ["Operator", "KubernetesClient", nioCore]),
   ("Gossip", ["Compression", "Gossip"]),
   ("Schemas", ["Schemas", swiftProtobuf]),

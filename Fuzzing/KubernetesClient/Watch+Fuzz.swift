@@ -1,3 +1,4 @@
+import Basics
 import FuzzSupport
 import NIOCore
 
@@ -36,18 +37,18 @@ extension FuzzTarget {
   }
 
   private static func lines(of pieces: [[UInt8]]) -> Outcome {
-    var splitter = LineSplitter(maximumLength: limit)
+    var splitter = LineSplitter(limit: limit)
     var outcome = Outcome()
     for piece in pieces where !outcome.failed {
-      splitter.append(ByteBuffer(bytes: piece))
-      do throws(KubernetesError) {
-        while let line = try splitter.next() { outcome.lines.append(Array(buffer: line)) }
+      splitter.append(piece)
+      do {
+        while let line = try splitter.next() { outcome.lines.append(line) }
       } catch {
         outcome.failed = true
       }
     }
     // The bytes left after a failure depend on how the input was split.
-    outcome.hasPartial = !outcome.failed && splitter.hasPartialLine
+    outcome.hasPartial = !outcome.failed && splitter.finish() != nil
     return outcome
   }
 

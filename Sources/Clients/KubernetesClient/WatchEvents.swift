@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import Basics
 import NIOCore
 
 /// The events of one watch, read from the connection as they are asked for; to be iterated once.
@@ -23,17 +24,21 @@ package struct WatchEvents: AsyncSequence {
       isolation actor: isolated (any Actor)?
     ) async throws(KubernetesError) -> WatchEvent? {
       while true {
-        if let line = try lines.next() {
+        if let line = try nextLine() {
           // The Go decoder skips white space between objects.
-          if line.readableBytes == 0 { continue }
-          return try WatchEvent(try JSONCoding.decode(line))
+          if line.isEmpty { continue }
+          return try WatchEvent(try JSONCoding.decode(ByteBuffer(bytes: line)))
         }
         guard let chunk = try await nextChunk(isolation: actor) else {
-          guard !lines.hasPartialLine else { throw .transport("the watch ended in the middle of an event") }
+          guard lines.finish() == nil else { throw .transport("the watch ended in the middle of an event") }
           return nil
         }
-        lines.append(chunk)
+        lines.append(Array(buffer: chunk))
       }
+    }
+
+    private mutating func nextLine() throws(KubernetesError) -> [UInt8]? {
+      do { return try lines.next() } catch { throw .malformed("a line of a watch is longer than \(error.limit) bytes") }
     }
 
     private mutating func nextChunk(
@@ -48,7 +53,7 @@ package struct WatchEvents: AsyncSequence {
   }
 
   package func makeAsyncIterator() -> AsyncIterator {
-    AsyncIterator(chunks: body.makeAsyncIterator(), lines: LineSplitter(maximumLength: maximumEventBytes))
+    AsyncIterator(chunks: body.makeAsyncIterator(), lines: LineSplitter(limit: maximumEventBytes))
   }
 }
 

@@ -1,3 +1,5 @@
+import Basics
+
 /// Cuts the input of `--key-separator` into lines, in whichever encoding an editor has saved it.
 ///
 /// A key decides the partition, so the same key must have the same bytes in every line and every file.

@@ -1,4 +1,4 @@
-import Glibc
+import Basics
 
 /// The bytes of one record, as they were read.
 struct InputRecord: Equatable, Sendable {
@@ -143,51 +143,16 @@ struct LineTooLong: Error, Equatable, CustomStringConvertible {
   }
 }
 
-/// Cuts bytes into lines at `\n`, which is not part of them; all other bytes are. Holds one line at most.
-struct LineSplitter {
-  private let limit: Int
-  private var partial: [UInt8] = []
-  private var lineNumber = 1
-
-  init(limit: Int) {
-    self.limit = limit
-  }
-
+extension LineSplitter {
   /// The lines that end in `chunk`.
   mutating func lines(in chunk: [UInt8]) throws(LineTooLong) -> [[UInt8]] {
+    self.append(chunk)
     var lines: [[UInt8]] = []
-    var rest = chunk[...]
-    while let end = Self.endOfLine(in: rest) {
-      try self.append(rest[..<end])
-      lines.append(self.partial)
-      self.partial = []
-      self.lineNumber += 1
-      rest = rest[(end + 1)...]
+    do {
+      while let line = try self.next() { lines.append(line) }
+    } catch {
+      throw LineTooLong(line: error.line, limit: error.limit)
     }
-    try self.append(rest)
     return lines
-  }
-
-  /// The last line, if the input does not end with `\n`.
-  mutating func finish() -> [UInt8]? {
-    defer { self.partial = [] }
-    return self.partial.isEmpty ? nil : self.partial
-  }
-
-  /// `firstIndex(of:)` takes the bytes one by one, and is most of the work for long lines.
-  private static func endOfLine(in bytes: ArraySlice<UInt8>) -> Int? {
-    bytes.withUnsafeBytes { buffer in
-      guard let start = buffer.baseAddress, let end = memchr(start, Int32(UInt8(ascii: "\n")), buffer.count) else {
-        return nil
-      }
-      return bytes.startIndex + start.distance(to: UnsafeRawPointer(end))
-    }
-  }
-
-  private mutating func append(_ bytes: ArraySlice<UInt8>) throws(LineTooLong) {
-    guard self.partial.count + bytes.count <= self.limit else {
-      throw LineTooLong(line: self.lineNumber, limit: self.limit)
-    }
-    self.partial += bytes
   }
 }

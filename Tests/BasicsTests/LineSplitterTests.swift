@@ -1,9 +1,7 @@
-import NIOCore
+import Basics
 import Testing
 
-@testable import KubernetesClient
-
-@Suite("Lines of a watch")
+@Suite("Lines of a stream")
 struct LineSplitterTests {
   private static let text = "{\"a\":1}\n\n{\"büffel\":\"€\"}\nx\n"
   private static let lines = ["{\"a\":1}", "", "{\"büffel\":\"€\"}", "x"]
@@ -23,31 +21,31 @@ struct LineSplitterTests {
 
   @Test("a line without its end is left over")
   func leftOver() throws {
-    var splitter = LineSplitter(maximumLength: 100)
-    splitter.append(ByteBuffer(string: "a\nb"))
-    #expect(try splitter.next() == ByteBuffer(string: "a"))
+    var splitter = LineSplitter(limit: 100)
+    splitter.append(Array("a\nb".utf8))
+    #expect(try splitter.next() == Array("a".utf8))
     #expect(try splitter.next() == nil)
-    #expect(splitter.hasPartialLine)
+    #expect(splitter.finish() == Array("b".utf8))
   }
 
   @Test("a line may have the maximum length and no more", arguments: ["12345678\n", "12345678"])
   func bound(text: String) throws {
-    var splitter = LineSplitter(maximumLength: 8)
-    splitter.append(ByteBuffer(string: text))
+    var splitter = LineSplitter(limit: 8)
+    splitter.append(Array(text.utf8))
     _ = try splitter.next()
-    var tooLong = LineSplitter(maximumLength: 7)
-    tooLong.append(ByteBuffer(string: text))
-    #expect(throws: KubernetesError.self) { try tooLong.next() }
+    var tooLong = LineSplitter(limit: 7)
+    tooLong.append(Array(text.utf8))
+    #expect(throws: LineSplitter.TooLong.self) { try tooLong.next() }
   }
 
   private func split(_ chunks: [[UInt8]]) throws -> [String] {
-    var splitter = LineSplitter(maximumLength: 100)
+    var splitter = LineSplitter(limit: 100)
     var lines: [String] = []
     for chunk in chunks {
-      splitter.append(ByteBuffer(bytes: chunk))
-      while let line = try splitter.next() { lines.append(String(buffer: line)) }
+      splitter.append(chunk)
+      while let line = try splitter.next() { lines.append(String(decoding: line, as: UTF8.self)) }
     }
-    #expect(!splitter.hasPartialLine)
+    #expect(splitter.finish() == nil)
     return lines
   }
 }
