@@ -43,10 +43,17 @@ struct FormatTests {
     #expect(try JSONText.line(["value": text]) == Array("{".utf8) + field + Array("}\n".utf8))
   }
 
-  @Test("offsets are printed as asked")
-  func offsets() {
-    #expect(ProduceCommand.Format.text.line(offset: 3) == "3\n")
-    #expect(ProduceCommand.Format.json.line(offset: 3) == "{\"offset\":3}\n")
+  @Test(
+    "offsets are printed as asked",
+    arguments: [
+      (.text, 3, nil, "3\n"), (.json, 3, nil, "{\"offset\":3}\n"), (.text, 3, 1, "1\t3\n"),
+      (.json, 3, 1, "{\"offset\":3,\"partition\":1}\n"), (.text, 0, 10, "10\t0\n"),
+      (.text, UInt64.max, nil, "18446744073709551615\n"),
+    ] as [(ProduceCommand.Format, UInt64, Int?, String)])
+  func offsets(format: ProduceCommand.Format, offset: UInt64, partition: Int?, expected: String) {
+    var line: [UInt8] = []
+    format.appendLine(offset: offset, partition: partition, to: &line)
+    #expect(line == Array(expected.utf8))
   }
 
   @Test("the log's offsets are two lines, that of a time is one")

@@ -78,6 +78,15 @@ struct JSONInputTests {
         == "the object in line 4, column 5 is not a record in JSON: r: a")
   }
 
+  @Test(
+    "a record has the same text and place whether one read has all of it or not",
+    arguments: [
+      "{\"a\":\"é😀\"} {}", "{\r\n\t\"a\":\r[1,\n{}]} {}", "\r{}\n{}", #"{"a":01} {"a":[1,]} {"a":"\ud83d"} {}"#,
+    ])
+  func wholeRecords(text: String) throws {
+    #expect(try self.split(Array(text.utf8), by: 1_000) == self.split(Array(text.utf8), by: 1))
+  }
+
   @Test("a record is delivered at its bracket, without waiting for more input")
   func isPrompt() throws {
     var splitter = JSONSplitter(limit: 100)
@@ -134,12 +143,12 @@ struct JSONInputTests {
     #expect(error?.cause == cause)
   }
 
-  @Test("a record of just the limit passes; one byte more is an error")
-  func limit() throws {
+  @Test("a record of just the limit passes; one byte more is an error", arguments: [2, 1_000])
+  func limit(size: Int) throws {
     let bytes = Array("\n{\"a\":1}".utf8)
-    #expect(try self.split(bytes, by: 2, limit: 7).count == 1)
+    #expect(try self.split(bytes, by: size, limit: 7).count == 1)
     #expect(throws: InvalidJSONInput(place: TextPlace(line: 2, column: 1), cause: .tooLong(limit: 6))) {
-      try self.split(bytes, by: 2, limit: 6)
+      try self.split(bytes, by: size, limit: 6)
     }
   }
 }

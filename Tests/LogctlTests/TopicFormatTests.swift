@@ -63,6 +63,9 @@ struct TopicFormatTests {
       (#"{"value":"a","headers":[{"key":"n"}]}"#, "no field 'key'; known ones are name, value, value_base64"),
       (#"{"value":"a","timestamp_milliseconds":"1"}"#, "must be a whole number"),
       (#"{"value":"a","timestamp_milliseconds":1.5}"#, "must be a whole number"),
+      (#"{"z":1,"\u0062":2}"#, "there is no field 'b'"), (#"{"vaule":"a",}"#, "it is not valid JSON"),
+      (#"{"value":"a"} 1"#, "it is not valid JSON"), (#"{"value":"\ud83d"}"#, "it is not valid JSON"),
+      (#"{"value":"a","headers":[{"name":"n","value":null},1]}"#, "headers.[1] has the wrong type"),
     ])
   func invalidLines(line: String, reason: String) {
     let error = #expect(throws: InvalidRecordLine.self) {
@@ -70,6 +73,17 @@ struct TopicFormatTests {
     }
     #expect(error?.description.hasPrefix("line 3 is not a record in JSON: ") == true)
     #expect(error?.reason.contains(reason) == true, "\(error?.reason ?? "")")
+  }
+
+  @Test(
+    "names may have escapes, the first of two values counts, and unused fields may hold anything",
+    arguments: [
+      #"{"val\u0075e":"a"}"#, #"{"value":"\u0061"}"#, #"{"value":"a","value":"b"}"#, #"{"value_base64":"YQ\u003d="}"#,
+      #" { "value" : "a" , "headers" : [ ] } "#, #"{"term":{"value":["b"]},"topic":7,"offset":"1","value":"a"}"#,
+    ])
+  func spellings(line: String) throws {
+    let read = try JSONTopicRecord(line: Array(line.utf8), number: 1)
+    #expect(read.record == TopicRecord(value: [0x61]) && read.topic == nil && read.offset == nil)
   }
 
   @Test("a record of the topic log, as consume prints it without --topic, can be read")
@@ -95,8 +109,6 @@ struct TopicFormatTests {
 
   @Test("an offset is printed with its partition")
   func offsets() {
-    #expect(ProduceCommand.Format.text.line(offset: 3, partition: 1) == "1\t3\n")
-    #expect(ProduceCommand.Format.json.line(offset: 3, partition: 1) == "{\"offset\":3,\"partition\":1}\n")
     let partitions = [
       OffsetsCommand.PartitionOffsets(partition: 0, range: 3..<12),
       OffsetsCommand.PartitionOffsets(partition: 1, range: 0..<0),

@@ -2,6 +2,12 @@ import FoundationEssentials
 
 /// The parts of a record's JSON, spelled as `JSONEncoder` does, which takes several times as long for a record.
 extension [UInt8] {
+  /// Appends the digits. A string of them takes twice as long.
+  mutating func append(decimal number: UInt64) {
+    if number >= 10 { self.append(decimal: number / 10) }
+    self.append(UInt8(ascii: "0") + UInt8(number % 10))
+  }
+
   /// Appends a field and its comma.
   mutating func appendJSONField(_ name: String, number: some BinaryInteger) {
     self += "\"".utf8

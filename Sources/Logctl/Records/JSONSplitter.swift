@@ -1,9 +1,12 @@
+import Basics
+
 /// Cuts the input of `--input json` into the texts of its records: objects, each in one line or several, by themselves
 /// or in arrays. Blanks, commas and Markdown fences between them are skipped, for they cannot be taken for a record.
 ///
-/// Looks at each byte once and holds one record at most, so an array may be larger than the memory. A record is
-/// complete at its `}`. Its contents are left to ``JSONTopicRecord``, except for the mistakes that would hide its end,
-/// or that the decoder cannot name.
+/// It holds one record at most, so an array may be larger than the memory. A record is complete at its `}`. Its contents
+/// are left to ``JSONTopicRecord``, except for the mistakes that would hide its end, or that the decoder cannot name.
+///
+/// ``JSONScanner`` finds the end of most records. It can neither pause nor forgive, so the others are read byte by byte.
 struct JSONSplitter {
   private enum State {
     case betweenRecords
@@ -50,6 +53,13 @@ struct JSONSplitter {
     do { try self.transcoder.transcode(chunk, into: &text) } catch { failure = error }
     var position = 0
     while position < text.count {
+      if case .betweenRecords = self.state, text[position] == UInt8(ascii: "{"), self.character.isEmpty,
+        let record = text.withUnsafeBytes({ self.wholeRecord(in: .init(rebasing: $0[position...])) })
+      {
+        records.append(record)
+        position += record.bytes.count
+        continue
+      }
       try self.read(text[position], into: &records)
       position += 1
       if case .string = self.state { position = self.keepPlainText(of: text, from: position) }
@@ -61,7 +71,30 @@ struct JSONSplitter {
     if chunk == nil { try self.finish() }
   }
 
-  /// Takes the bytes of a string in one piece, up to the first that may end it or be a mistake. Most of the input is such text.
+  /// Takes the record at the start of `text` if it is strict JSON, complete and within the limit.
+  private mutating func wholeRecord(in text: UnsafeRawBufferPointer) -> InputRecord? {
+    var scanner = JSONScanner(.init(rebasing: text.prefix(self.limit)))
+    do { try scanner.skipValue(levels: JSONTopicRecord.maximumDepth) } catch { return nil }
+    let written = UnsafeRawBufferPointer(rebasing: text[..<scanner.index])
+    var record = InputRecord(
+      bytes: Array(written), place: TextPlace(line: self.place.line, column: self.place.column + 1))
+    // The compiler makes vector instructions of this loop. The high bit is set by all bytes but printable ASCII.
+    var unusual: UInt8 = 0
+    for index in 0..<written.count { unusual |= written[index] | (written[index] &- UInt8(ascii: " ")) }
+    if UTF8.isASCII(unusual) {
+      self.place.column += written.count
+      self.followsCarriageReturn = false
+      return record
+    }
+    for (index, byte) in written.enumerated() {
+      if !UTF8.isContinuation(byte) { self.place.column += 1 }
+      if byte < UInt8(ascii: " ") { record.bytes[index] = UInt8(ascii: " ") }
+      self.countLine(endingWith: byte)
+    }
+    return record
+  }
+
+  /// Takes the bytes of a string in one piece, up to the first that may end it or be a mistake. Most of a long record is such text.
   ///
   /// - Returns: the position of that byte.
   private mutating func keepPlainText(of text: [UInt8], from start: Int) -> Int {
@@ -103,7 +136,11 @@ struct JSONSplitter {
     case .string, .escape: try self.readInString(byte)
     default: if let scalar = try self.character(endingWith: byte) { try self.read(scalar, into: &records) }
     }
-    // Each of LF, CRLF and CR ends one line.
+    self.countLine(endingWith: byte)
+  }
+
+  /// Each of LF, CRLF and CR ends one line.
+  private mutating func countLine(endingWith byte: UInt8) {
     let isCarriageReturn = byte == UInt8(ascii: "\r")
     if isCarriageReturn || byte == UInt8(ascii: "\n") {
       if isCarriageReturn || !self.followsCarriageReturn { self.place.line += 1 }

@@ -50,13 +50,24 @@ struct ProduceCommand: AsyncParsableCommand {
     case json
 
     /// - Parameter partition: `nil` for the log.
-    func line(offset: UInt64, partition: Int? = nil) -> String {
-      switch (self, partition) {
-      case (.text, nil): "\(offset)\n"
-      case (.text, let partition?): "\(partition)\t\(offset)\n"
-      case (.json, nil): "{\"offset\":\(offset)}\n"
-      case (.json, let partition?): "{\"offset\":\(offset),\"partition\":\(partition)}\n"
+    func appendLine(offset: UInt64, partition: Int?, to output: inout [UInt8]) {
+      switch self {
+      case .text:
+        if let partition {
+          output.append(decimal: UInt64(partition))
+          output.append(UInt8(ascii: "\t"))
+        }
+        output.append(decimal: offset)
+      case .json:
+        output += #"{"offset":"#.utf8
+        output.append(decimal: offset)
+        if let partition {
+          output += #","partition":"#.utf8
+          output.append(decimal: UInt64(partition))
+        }
+        output.append(UInt8(ascii: "}"))
       }
+      output.append(UInt8(ascii: "\n"))
     }
   }
 
@@ -212,12 +223,12 @@ struct ProduceCommand: AsyncParsableCommand {
     let format = self.format
     var hasReader = !self.quiet
     while let records = try await sent.receive() {
-      var lines = ""
+      var lines: [UInt8] = []
       func flush() throws {
-        defer { lines = "" }
+        defer { lines.removeAll(keepingCapacity: true) }
         guard hasReader, !lines.isEmpty else { return }
         do {
-          try Terminal.write(Array(lines.utf8), to: STDOUT_FILENO)
+          try Terminal.write(lines, to: STDOUT_FILENO)
         } catch is OutputClosed {
           // The records matter more than who reads their offsets.
           hasReader = false
@@ -233,7 +244,7 @@ struct ProduceCommand: AsyncParsableCommand {
           offset = try await record.acknowledgement.offset
         }
         progress.acknowledged(records: 1)
-        if hasReader { lines += format.line(offset: offset, partition: record.partition) }
+        if hasReader { format.appendLine(offset: offset, partition: record.partition, to: &lines) }
       }
       try flush()
     }
