@@ -681,7 +681,7 @@ let testTargets: [Target] = [
     name: "OperatorTests",
     dependencies: [
       "Basics", "GroupProtocols", "Operator", "KubernetesClient", "ProgLogClient", "Certificates", "Authorization",
-      "LogFormat", "Logd", "Telemetry", "TestSupport", hummingbird, nioCore, nioPosix,
+      "LogFormat", "Logd", "ProgLogAPI", "Telemetry", "TestSupport", hummingbird, nioCore, nioPosix, swiftProtobuf,
       x509, argumentParser, logging, metrics, tracing, serviceLifecycle, yams,
     ], exclude: ["Upgrades/Golden"] + (buildsTraces ? ["Traces"] : [])),
   // Real processes on loopback.

@@ -1,4 +1,6 @@
+import ProgLogAPI
 import ProgLogClient
+import SwiftProtobuf
 import Testing
 
 @testable import Logctl
@@ -12,7 +14,11 @@ import Testing
     return report
   }
 
-  private let recovered = RecoveredCluster(clusterID: "beta", commitIndex: 90, lastIndex: 100)
+  private let recovered = Proglog_Admin_V1_RecoverResponse.with {
+    $0.clusterID = "beta"
+    $0.commitIndex = 90
+    $0.lastIndex = 100
+  }
 
   @Test("what is kept, what is uncertain and what may be lost is said")
   func bounds() {

@@ -1,3 +1,4 @@
+import ProgLogAPI
 import ProgLogClient
 import Testing
 
@@ -33,7 +34,7 @@ struct ClusterViewTests {
     report.members = members
     report.configurationIndex = 17
     report.isConfigurationCommitted = true
-    report.tls = NodeTLSReport(peerAuthorities: [], serverAuthorities: [], peerCertificate: "", serverCertificate: "")
+    report.tls = NodeTLSReport()
     change(&report)
     return report
   }

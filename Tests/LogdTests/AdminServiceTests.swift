@@ -4,6 +4,7 @@ import NIOPosix
 import ProgLogAPI
 import ProgLogClient
 import ReplicatedState
+import SwiftProtobuf
 import Testing
 
 @testable import Logd
@@ -64,8 +65,12 @@ import Testing
       let report = try await client.status(of: secure.seed)
       #expect(
         report.tls
-          == NodeTLSReport(
-            peerAuthorities: ["0c"], serverAuthorities: ["0a", "0b"], peerCertificate: "9e", serverCertificate: "5e"))
+          == NodeTLSReport.with {
+            $0.peer.authorities = ["0c"]
+            $0.server.authorities = ["0a", "0b"]
+            $0.peer.certificate = "9e"
+            $0.server.certificate = "5e"
+          })
     }
   }
 
@@ -186,7 +191,11 @@ import Testing
       }
       #expect(refusal.code == "INVALID_ARGUMENT" && refusal.metadata == ["field": field])
       #expect(refusal.message.hasPrefix("\(field): "))
-      let question = JoinQuestion(identity: node, address: address, role: .voter, clusterID: nil, wasMember: false)
+      let question = Proglog_Admin_V1_JoinRequest.with {
+        $0.node = node.message
+        $0.rpcAddr = address
+        $0.role = .voter
+      }
       let join = await self.refusal { _ = try await client.join(question, at: leader.seed) }
       #expect(join?.reason == .invalidField)
       #expect(cluster.state.changes.isEmpty)
@@ -210,24 +219,28 @@ import Testing
     try await FakeCluster.with { cluster in
       let leader = try await cluster.start(leader: "a", voters: ["b"])[0].seed
       cluster.update { $0.lags = ["c": 12] }
-      var question = JoinQuestion(
-        identity: NodeIdentity(name: "c", incarnation: Self.life), address: "c:1", role: .voter, clusterID: nil,
-        wasMember: false)
-      #expect(
-        try await client.join(question, at: leader) == JoinAnswer(step: .changed, clusterID: "alpha", role: .learner))
-      let waiting = try await client.join(question, at: leader)
-      guard case .wait(let reason) = waiting.step else {
-        Issue.record("\(waiting)")
-        return
+      var question = Proglog_Admin_V1_JoinRequest.with {
+        $0.node = NodeIdentity(name: "c", incarnation: Self.life).message
+        $0.rpcAddr = "c:1"
+        $0.role = .voter
       }
-      #expect(reason.hasPrefix("it lacks 12 log entries") && waiting.role == .learner)
+      func answer(
+        _ step: Proglog_Admin_V1_JoinResponse.Step, _ role: Proglog_Admin_V1_Role
+      ) -> Proglog_Admin_V1_JoinResponse {
+        .with {
+          $0.step = step
+          $0.clusterID = "alpha"
+          $0.role = role
+        }
+      }
+      #expect(try await client.join(question, at: leader) == answer(.changed, .learner))
+      let waiting = try await client.join(question, at: leader)
+      #expect(waiting.step == .wait && waiting.reason.hasPrefix("it lacks 12 log entries") && waiting.role == .learner)
       cluster.update { $0.lags = [:] }
-      #expect(
-        try await client.join(question, at: leader) == JoinAnswer(step: .changed, clusterID: "alpha", role: .voter))
-      #expect(
-        try await client.join(question, at: leader) == JoinAnswer(step: .done, clusterID: "alpha", role: .voter))
+      #expect(try await client.join(question, at: leader) == answer(.changed, .voter))
+      #expect(try await client.join(question, at: leader) == answer(.done, .voter))
       _ = try await client.remove("c", at: leader)
-      question.wasMember = true
+      question.isMember = true
       #expect(await refusal { _ = try await client.join(question, at: leader) }?.reason == .unknownMember)
       question.clusterID = "beta"
       #expect(await refusal { _ = try await client.join(question, at: leader) }?.reason == .wrongCluster)

@@ -115,7 +115,9 @@ import Testing
     let client = AdminClient(timeout: .seconds(60), connectionTimeout: .seconds(60))
     try await FakeCluster.with { cluster in
       let nodes = try await cluster.start(leader: "a", voters: ["b"])
-      func recover(_ last: UInt64 = FakeCluster.lastIndex, as id: String? = "beta") async throws -> RecoveredCluster {
+      func recover(
+        _ last: UInt64 = FakeCluster.lastIndex, as id: String? = "beta"
+      ) async throws -> Proglog_Admin_V1_RecoverResponse {
         try await client.recover(nodes[1].seed, abandoning: "alpha", newClusterID: id, lastIndex: last)
       }
       let lives = await #expect(throws: AdminError.self) { try await recover() }
@@ -125,7 +127,11 @@ import Testing
       #expect(moved?.reason == .logMoved)
       let same = await #expect(throws: AdminError.self) { try await recover(as: "alpha") }
       #expect(same?.reason == .invalidField)
-      let recovered = RecoveredCluster(clusterID: "beta", commitIndex: 5000, lastIndex: 5000)
+      let recovered = Proglog_Admin_V1_RecoverResponse.with {
+        $0.clusterID = "beta"
+        $0.commitIndex = 5000
+        $0.lastIndex = 5000
+      }
       for _ in 0..<2 { #expect(try await recover() == recovered) }
       #expect(cluster.state.configuration?.clusterID == "beta")
       #expect(cluster.state.configuration?.voters == [nodes[1].peer])

@@ -1,7 +1,9 @@
 import Basics
 import KubernetesClient
 import LogFormat
+import ProgLogAPI
 import ProgLogClient
+import SwiftProtobuf
 import Synchronization
 
 @testable import Operator
@@ -162,9 +164,13 @@ final class InMemoryServers: MemberClient {
   }
 
   func deletedTopics(at member: MemberEndpoint) async throws(MemberError) -> [DeletedTopic] {
-    cluster.serverState.withLock { $0.groups[Self.log(of: member.pod)]?.deletedTopics ?? [:] }.values.map {
-      DeletedTopic(
-        name: $0.name, id: $0.id, partitions: $0.partitions.count, deletedMilliseconds: 0, remaining: .seconds(60))
+    cluster.serverState.withLock { $0.groups[Self.log(of: member.pod)]?.deletedTopics ?? [:] }.values.map { topic in
+      DeletedTopic.with {
+        $0.name = topic.name
+        $0.id = topic.id
+        $0.partitions = UInt32(topic.partitions.count)
+        $0.remainingMilliseconds = 60_000
+      }
     }
   }
 

@@ -1,5 +1,7 @@
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
+import SwiftProtobuf
 import Synchronization
 import Testing
 
@@ -141,7 +143,11 @@ import Testing
     func nextStatus(restorableUntil: Int64?, problem: String? = nil) throws -> JSONValue {
       for (pod, answer) in observation.answers {
         var report = try #require(answer.report)
-        report.remote = RemoteReport(files: 1, bytes: 5000, borrowedBytes: 0, localBytes: 70, problem: nil)
+        report.remote = RemoteReport.with {
+          $0.files = 1
+          $0.bytes = 5000
+          $0.localBytes = 70
+        }
         (report.restorableUntil, report.archiveProblem) = (restorableUntil, problem)
         observation.answers[pod] = .report(report)
       }

@@ -127,7 +127,7 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
   }
 
   static func lines(
-    _ before: NodeReport, _ abandoned: String, _ recovered: RecoveredCluster, _ after: NodeReport,
+    _ before: NodeReport, _ abandoned: String, _ recovered: Proglog_Admin_V1_RecoverResponse, _ after: NodeReport,
     lackingFiles: UInt32 = 0
   ) -> [String] {
     let name = before.identity.name

@@ -106,7 +106,7 @@ struct ClusterFiles {
     for member in members {
       guard let remote = try await member.client.status(of: member.address).remote else { continue }
       hasUnreadObjects = !readsObjects || stored == nil
-      guard let problem = remote.problem else { continue }
+      guard let problem = remote.problem.nonEmpty else { continue }
       isSound = false
       try Terminal.say("\(member.name): \(problem)")
     }

@@ -102,7 +102,7 @@ extension MemberFilesView {
     self.remote = report.remote.map {
       Remote(files: UInt64($0.files), bytes: $0.bytes, borrowedBytes: $0.borrowedBytes)
     }
-    self.remoteProblem = report.remote?.problem
+    self.remoteProblem = report.remote?.problem.nonEmpty
     self.archiveProblem = report.archiveProblem
   }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import FoundationEssentials
+import ProgLogAPI
 import ProgLogClient
 
 /// Creates one.

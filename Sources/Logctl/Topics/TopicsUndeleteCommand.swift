@@ -1,5 +1,6 @@
 import ArgumentParser
 import FoundationEssentials
+import ProgLogAPI
 import ProgLogClient
 
 /// Restores a deleted topic.
@@ -71,9 +72,9 @@ enum TopicChoiceError: Error, CustomStringConvertible {
 struct DeletedTopicView: Encodable {
   let name: String
   let id: String
-  let partitions: Int
+  let partitions: UInt32
   let deletedMilliseconds: Int64
-  let remainingMilliseconds: Int64
+  let remainingMilliseconds: UInt64
 
   private enum CodingKeys: String, CodingKey {
     case name
@@ -85,9 +86,8 @@ struct DeletedTopicView: Encodable {
 
   init(_ topic: DeletedTopic) {
     (self.name, self.id, self.partitions) = (topic.name, topic.id, topic.partitions)
-    (self.deletedMilliseconds, self.remainingMilliseconds) = (
-      topic.deletedMilliseconds, topic.remaining.wholeMilliseconds
-    )
+    self.deletedMilliseconds = topic.deletedMilliseconds
+    self.remainingMilliseconds = topic.remainingMilliseconds
   }
 
   static func table(_ topics: [DeletedTopic]) -> String {
@@ -95,7 +95,7 @@ struct DeletedTopicView: Encodable {
       [
         topic.name, topic.id, "\(topic.partitions)",
         Date(timeIntervalSince1970: Double(topic.deletedMilliseconds / 1000)).formatted(Date.ISO8601FormatStyle()),
-        DurationText.roughly(topic.remaining),
+        DurationText.roughly(.milliseconds(topic.remainingMilliseconds)),
       ]
     }
     return TextTable.text([["NAME", "ID", "PARTITIONS", "DELETED", "TIME LEFT"]] + rows)

@@ -6,6 +6,7 @@ import ProgLogClient
 import Raft
 import ReplicaInterface
 import ServiceLifecycle
+import SwiftProtobuf
 
 /// Makes a node a member of its cluster, and keeps its address and role there as it wants them. It asks the nodes that it
 /// knows, and whom they name as the leader, one step at a time.
@@ -90,11 +91,14 @@ struct Joiner: Service {
 
   private func ask(
     _ address: NodeAddress, _ status: NodeStatus, as role: Member.Role, wasMember: Bool
-  ) async throws -> Result<JoinAnswer, AdminError> {
-    let question = JoinQuestion(
-      identity: NodeIdentity(status.peer), address: status.address, role: role == .voter ? .voter : .learner,
-      clusterID: status.clusterID,
-      wasMember: wasMember)
+  ) async throws -> Result<Proglog_Admin_V1_JoinResponse, AdminError> {
+    let question = Proglog_Admin_V1_JoinRequest.with {
+      $0.node = NodeIdentity(status.peer).message
+      $0.rpcAddr = status.address
+      $0.role = role == .voter ? .voter : .learner
+      $0.clusterID = status.clusterID ?? ""
+      $0.isMember = wasMember
+    }
     do {
       return .success(try await calls.call(timeout: Self.callTimeout) { try await $0.join(question, at: address) })
     } catch let error as AdminError {
@@ -109,22 +113,24 @@ struct Joiner: Service {
 
   /// - Returns: how long to wait before the next look; nil when the answer is final.
   private func take(
-    _ outcome: Result<JoinAnswer, AdminError>, isEarly: Bool, _ state: inout JoinState, _ search: inout LeaderSearch,
-    _ reports: inout Reports
+    _ outcome: Result<Proglog_Admin_V1_JoinResponse, AdminError>, isEarly: Bool, _ state: inout JoinState,
+    _ search: inout LeaderSearch, _ reports: inout Reports
   ) -> Duration? {
     switch outcome {
     case .success(let answer):
-      if answer.role != nil { state.toldMember() }
+      let role = ClusterMember.Role(answer.role)
+      if role != nil { state.toldMember() }
       switch answer.step {
       case .done:
-        reportMembership(answer.clusterID, answer.role?.rawValue)
+        reportMembership(answer.clusterID, role?.rawValue)
         return nil
       case .changed:
         search.succeeded()
         return search.pauseAfterAnswer()
-      case .wait(let reason):
-        if reports.isDue(reason, at: .now) {
-          logger.info("joining the cluster: waiting", metadata: ["for": "\(reason)"])
+      // The client refuses a step that it does not know.
+      case .wait, .unspecified, .UNRECOGNIZED:
+        if reports.isDue(answer.reason, at: .now) {
+          logger.info("joining the cluster: waiting", metadata: ["for": "\(answer.reason)"])
         }
         return search.pauseAfterAnswer()
       }

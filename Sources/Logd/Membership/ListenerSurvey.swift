@@ -4,6 +4,7 @@ import KafkaServer
 import Logging
 import NIOCore
 import Peers
+import ProgLogAPI
 import ProgLogClient
 import Raft
 import ReplicaInterface
@@ -121,6 +122,6 @@ final class ListenerSurvey: Service, Sendable {
     guard let kafka = report.kafka else { return .inGossip }
     if kafka.isStarting { return nil }
     return .advertises(
-      KafkaAdvertisement(listeners: kafka.listeners.compactMapValues { HostPort($0) }, rack: kafka.rack))
+      KafkaAdvertisement(listeners: kafka.listeners.compactMapValues { HostPort($0) }, rack: kafka.rack.nonEmpty))
   }
 }

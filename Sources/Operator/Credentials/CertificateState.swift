@@ -1,6 +1,7 @@
 import Certificates
 import FoundationEssentials
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 import X509
 
@@ -81,7 +82,7 @@ extension CertificateState {
   /// only what a server that runs says that it trusts.
   var inheritable: [Certificate] {
     let reports = answers.compactMap { $0.report?.tls }
-    let reported = Set(reports.flatMap { Set($0.peerAuthorities).intersection($0.serverAuthorities) })
+    let reported = Set(reports.flatMap { Set($0.peer.authorities).intersection($0.server.authorities) })
     let ofUsers = users.sorted { $0.key < $1.key }.flatMap(\.value.trusted)
     let all = authority.trusted + server.trusted + ofUsers.filter { reported.contains($0.fingerprint) }
     var seen: Set<Certificate> = []

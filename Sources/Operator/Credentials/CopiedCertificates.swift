@@ -1,6 +1,7 @@
 import Certificates
 import FoundationEssentials
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 import X509
 
@@ -217,7 +218,7 @@ extension CopiedCertificates {
     guard isCopied, isDigestWritten, waits.isEmpty else { return }
     let shown = Dictionary(uniqueKeysWithValues: pairs.map { ($0.key, $0.value.leaf.fingerprint) })
     let lagging = runningPods { pod, report in
-      report.peerCertificate != shown[pod] || report.serverCertificate != shown[pod]
+      report.peer.certificate != shown[pod] || report.server.certificate != shown[pod]
     }
     waits = lagging.map { wait(.pod, $0, "it does not present its new certificate yet") } + graceStep
     if waits.isEmpty { trusted = authorities }

@@ -1,6 +1,7 @@
 import Certificates
 import FoundationEssentials
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 import X509
 
@@ -70,7 +71,7 @@ extension ManagedCertificates {
   private func doesNotTrustAll(_ pod: String, _ report: NodeTLSReport) -> String? {
     let missing = state.authority.trusted.first {
       let fingerprint = $0.fingerprint
-      return !report.peerAuthorities.contains(fingerprint) || !report.serverAuthorities.contains(fingerprint)
+      return !report.peer.authorities.contains(fingerprint) || !report.server.authorities.contains(fingerprint)
     }
     return missing.map { "it does not trust \($0.subject) yet" }
   }
@@ -81,7 +82,7 @@ extension ManagedCertificates {
   }
 
   private func showsAnotherLeaf(_ pod: String, _ report: NodeTLSReport) -> String? {
-    guard leafFingerprints(of: pod) != [report.peerCertificate, report.serverCertificate] else { return nil }
+    guard leafFingerprints(of: pod) != [report.peer.certificate, report.server.certificate] else { return nil }
     return "it does not present its new certificates yet"
   }
 

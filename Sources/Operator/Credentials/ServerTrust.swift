@@ -1,6 +1,7 @@
 import Certificates
 import FoundationEssentials
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 import X509
 
@@ -33,7 +34,7 @@ struct ServerTrust {
     let fingerprint = anchor.fingerprint
     return answers.keys.sorted().filter { pod in
       guard let report = answers[pod]?.report?.tls else { return true }
-      return !report.peerAuthorities.contains(fingerprint) || !report.serverAuthorities.contains(fingerprint)
+      return !report.peer.authorities.contains(fingerprint) || !report.server.authorities.contains(fingerprint)
     }
   }
 

@@ -1,3 +1,4 @@
+import ProgLogAPI
 import ProgLogClient
 
 /// Decides whether the volumes of a log must grow. Every member stores everything, so one size fits all.

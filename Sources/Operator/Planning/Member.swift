@@ -1,3 +1,4 @@
+import ProgLogAPI
 import ProgLogClient
 
 /// One server, as the status lists it.

@@ -1,4 +1,5 @@
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 
 extension Planner {
@@ -36,14 +37,14 @@ extension Planner {
     if remote.service != bucket.service {
       remote.service = usesArchive(leader, situation) ? bucket.service : nil
     }
-    remote.problem = report.problem.map { situation.steady($0, after: remote.problem) }
+    remote.problem = report.problem.nonEmpty.map { situation.steady($0, after: remote.problem) }
     archive.remote = remote
   }
 
   /// Whether the leader runs with `spec.archive` as it is now, and that works. Only such a service is recorded, because a misspelt one
   /// could not be corrected afterwards.
   private func usesArchive(_ leader: NodeReport, _ situation: Situation) -> Bool {
-    guard leader.restorableUntil != nil, leader.archiveProblem == nil, leader.remote?.problem == nil,
+    guard leader.restorableUntil != nil, leader.archiveProblem == nil, leader.remote?.problem.nonEmpty == nil,
       let pod = situation.cluster.leaderPod.flatMap({ situation.observation[.pod, $0] }),
       let set = situation.statefulSet
     else { return false }

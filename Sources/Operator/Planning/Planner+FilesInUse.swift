@@ -1,5 +1,6 @@
 import Basics
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 
 /// Writing a ConfigMap or a Secret changes no server yet. A resource is ready when the servers report that they use the files.
@@ -44,7 +45,7 @@ extension Planner {
     guard !report.fileVersions.isEmpty else { return nil }
     var stale = report.staleFiles(expected).map(\.rawValue)
     let leaves = contents.certificates.leafFingerprints(of: pod.name)
-    if let tls = report.tls, let leaves, leaves != [tls.peerCertificate, tls.serverCertificate] {
+    if let tls = report.tls, let leaves, leaves != [tls.peer.certificate, tls.server.certificate] {
       stale.append("certificates")
     }
     guard !stale.isEmpty else { return nil }

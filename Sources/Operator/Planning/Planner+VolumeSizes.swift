@@ -1,4 +1,5 @@
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 
 extension Planner {

@@ -1,4 +1,5 @@
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 
 /// Describes the topics whose owner says `whenDeleted: Delete` to ``DeletionPlan``.

@@ -1,4 +1,5 @@
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
 
 /// The changes to make to a log's topics, and the verdict for each ProgLogTopic that names the log. It depends only on

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import ProgLogAPI
 import ProgLogClient
 
 /// The cluster as the caller may see it.

@@ -3,6 +3,7 @@ import CommitLog
 import FoundationEssentials
 import HTTPTypes
 import LogFormat
+import ProgLogAPI
 import ProgLogClient
 import ReplicatedState
 
@@ -34,9 +35,9 @@ struct TopicsSource: Sendable {
   struct Deleted: Encodable, Sendable {
     let name: String
     let id: String
-    let partitions: Int
+    let partitions: UInt32
     let deletedMilliseconds: Int64
-    let remainingMilliseconds: Int64
+    let remainingMilliseconds: UInt64
   }
 
   struct Question: Decodable, Sendable {
@@ -114,7 +115,7 @@ struct TopicsSource: Sendable {
     try await self.leader { try await $0.deletedTopics(at: $1) }.map {
       Deleted(
         name: $0.name, id: $0.id, partitions: $0.partitions, deletedMilliseconds: $0.deletedMilliseconds,
-        remainingMilliseconds: $0.remaining.wholeMilliseconds)
+        remainingMilliseconds: $0.remainingMilliseconds)
     }
   }
 

@@ -1,6 +1,7 @@
 import Foundation
 import ProgLogAPI
 import ProgLogClient
+import SwiftProtobuf
 import TestSupport
 import Testing
 
@@ -94,9 +95,13 @@ extension ReplicationTests {
     }
 
     private func expectRefusal(of stranger: NodeReport, by node: ClusterNode) async throws {
-      let question = JoinQuestion(
-        identity: stranger.identity, address: stranger.address, role: .voter, clusterID: stranger.clusterID,
-        wasMember: true)
+      let question = Proglog_Admin_V1_JoinRequest.with {
+        $0.node = stranger.identity.message
+        $0.rpcAddr = stranger.address
+        $0.role = .voter
+        $0.clusterID = stranger.clusterID ?? ""
+        $0.isMember = true
+      }
       let error = await #expect(throws: AdminError.self) {
         try await AdminClient(timeout: .seconds(60), connectionTimeout: .seconds(60)).join(
           question, at: try NodeAddress(parsing: node.rpcAddress))

@@ -1,4 +1,5 @@
 import Foundation
+import ProgLogAPI
 import ProgLogClient
 import TestSupport
 import Testing
@@ -109,10 +110,10 @@ struct SecureClusterTests {
       try await traffic.load.acknowledges(more: Self.recordsOfPhase)
       for node in cluster.nodes { #expect(node.count("a member refused the handshake") == 0) }
       let last = try await tlsReport(of: cluster.nodes[0], to: admin)
-      #expect(last.serverCertificate != first.serverCertificate && last.peerCertificate != first.peerCertificate)
-      #expect(first.serverAuthorities.count == 1 && last.serverAuthorities.count == 1)
-      #expect(last.serverAuthorities != first.serverAuthorities)
-      #expect(last.peerAuthorities == last.serverAuthorities)
+      #expect(last.server.certificate != first.server.certificate && last.peer.certificate != first.peer.certificate)
+      #expect(first.server.authorities.count == 1 && last.server.authorities.count == 1)
+      #expect(last.server.authorities != first.server.authorities)
+      #expect(last.peer.authorities == last.server.authorities)
 
       // Certificates from the old authority are now invalid, and new connections between nodes succeed.
       let restarted = try await cluster.leader()
@@ -133,7 +134,7 @@ struct SecureClusterTests {
     let client = AdminClient(timeout: .seconds(60), connectionTimeout: .seconds(60), security: .contents(contents))
     let report = try await client.status(of: try NodeAddress(parsing: node.rpcAddress))
     let tls = try #require(report.tls)
-    for fingerprint in [tls.serverCertificate, tls.peerCertificate] + tls.serverAuthorities {
+    for fingerprint in [tls.server.certificate, tls.peer.certificate] + tls.server.authorities {
       #expect(fingerprint.count == 64 && fingerprint.allSatisfy { "0123456789abcdef".contains($0) })
     }
     return tls

@@ -1,7 +1,9 @@
 import Certificates
 import FoundationEssentials
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
+import SwiftProtobuf
 import X509
 
 @testable import Operator
@@ -152,9 +154,12 @@ struct Reading {
     else { return nil }
     (trusted, leaf, serverLeaf) = (trust.authorities, node.leaf, server.leaf)
     let authorities = trusted.map(\.fingerprint)
-    tls = NodeTLSReport(
-      peerAuthorities: authorities, serverAuthorities: authorities, peerCertificate: leaf.fingerprint,
-      serverCertificate: serverLeaf.fingerprint)
+    tls = NodeTLSReport.with {
+      $0.peer.authorities = authorities
+      $0.server.authorities = authorities
+      $0.peer.certificate = leaf.fingerprint
+      $0.server.certificate = serverLeaf.fingerprint
+    }
   }
 
   init?(user secret: KubernetesObject?) {

@@ -1,5 +1,7 @@
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
+import SwiftProtobuf
 
 @testable import Operator
 
@@ -44,8 +46,12 @@ extension TraceOperator {
     if mistake != .ignoresMirrors { input.mirrors = [teams.mirror].compactMap(\.self) }
     if mistake != .deletesUndeletedTopic {
       input.seenDeleted = state.seenDeletedTopics
-      input.deleted = teams.deleted.map {
-        DeletedTopic(name: $0.name, id: $0.topic.id, partitions: 1, deletedMilliseconds: 0, remaining: .zero)
+      input.deleted = teams.deleted.map { deleted in
+        DeletedTopic.with {
+          $0.name = deleted.name
+          $0.id = deleted.topic.id
+          $0.partitions = 1
+        }
       }
     }
     let present = mistake == .deletesTopicsByCache ? input.resources : world.resources(of: .topic)

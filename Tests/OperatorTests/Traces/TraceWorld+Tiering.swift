@@ -1,5 +1,7 @@
 import KubernetesClient
+import ProgLogAPI
 import ProgLogClient
+import SwiftProtobuf
 
 @testable import Operator
 
@@ -26,7 +28,11 @@ extension TraceWorld {
   /// A wrong endpoint shows only now and then, when the leader has tried it.
   func describeArchive(of leader: KubernetesObject, in report: inout NodeReport) {
     guard let endpoint = leader.spec["endpoint"]?.string else { return }
-    report.remote = RemoteReport(files: 1, bytes: 5000, borrowedBytes: 0, localBytes: 70, problem: nil)
+    report.remote = RemoteReport.with {
+      $0.files = 1
+      $0.bytes = 5000
+      $0.localBytes = 70
+    }
     if endpoint == Self.rightEndpoint {
       report.restorableUntil = time
     } else if time % 20 >= 10 {

@@ -1,33 +1,15 @@
 import GRPCCore
-import ProgLogAPI
+package import ProgLogAPI
 import SwiftProtobuf
 
 /// A topic that was deleted and can still be restored.
-package struct DeletedTopic: Sendable, Hashable {
-  package var name: String
-  package var id: String
-  package var partitions: Int
-  /// Milliseconds since 1970.
-  package var deletedMilliseconds: Int64
-  /// Until it is purged, at most. Zero while a hold keeps it longer.
-  package var remaining: Duration
-
-  package init(name: String, id: String, partitions: Int, deletedMilliseconds: Int64, remaining: Duration) {
-    (self.name, self.id, self.partitions) = (name, id, partitions)
-    (self.deletedMilliseconds, self.remaining) = (deletedMilliseconds, remaining)
-  }
-}
+package typealias DeletedTopic = Proglog_Admin_V1_DeletedTopic
 
 /// Each call can be repeated without harm.
 extension AdminClient {
   /// By name, and the newest of a name first. Needs cluster version 3.
   package func deletedTopics(at address: NodeAddress) async throws -> [DeletedTopic] {
-    let response = try await self.callDeleted(address) { try await $0.listDeletedTopics(.init(), options: $1) }
-    return response.topics.map {
-      DeletedTopic(
-        name: $0.name, id: $0.id, partitions: Int($0.partitions), deletedMilliseconds: $0.deletedMilliseconds,
-        remaining: .milliseconds($0.remainingMilliseconds))
-    }
+    try await self.callDeleted(address) { try await $0.listDeletedTopics(.init(), options: $1).topics }
   }
 
   /// Restores a deleted topic with its records and the offsets of its groups. Needs cluster version 3.

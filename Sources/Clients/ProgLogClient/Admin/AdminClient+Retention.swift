@@ -41,8 +41,8 @@ extension RetentionReport {
       case .resumed, .outOfSpace: .resumed
       }
     self.init(hold: status.hasHold ? Hold(state, until: status.hold.until) : nil, isHeld: status.isHeld)
-    self.erasureProblem = status.erasureProblem.isEmpty ? nil : status.erasureProblem
-    self.waitingDowntime = status.waitingDowntime.isEmpty ? nil : status.waitingDowntime
+    self.erasureProblem = status.erasureProblem.nonEmpty
+    self.waitingDowntime = status.waitingDowntime.nonEmpty
   }
 }
 

@@ -2,7 +2,7 @@ import Basics
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import NIOCore
-import ProgLogAPI
+package import ProgLogAPI
 
 /// Asks nodes about their cluster, and asks for changes of it.
 ///
@@ -65,16 +65,16 @@ package struct AdminClient: Sendable {
     }
   }
 
-  package func join(_ question: JoinQuestion, at address: NodeAddress) async throws -> JoinAnswer {
-    var request = Proglog_Admin_V1_JoinRequest()
-    request.node = question.identity.message
-    request.rpcAddr = question.address
-    request.role = question.role.message
-    request.clusterID = question.clusterID ?? ""
-    request.isMember = question.wasMember
-    let message = request
-    return try await self.call(address, changes: true) { admin, options in
-      try JoinAnswer(try await admin.join(message, options: options))
+  /// A node repeats this request until it is a member.
+  package func join(
+    _ request: Proglog_Admin_V1_JoinRequest, at address: NodeAddress
+  ) async throws -> Proglog_Admin_V1_JoinResponse {
+    try await self.call(address, changes: true) { admin, options in
+      let response = try await admin.join(request, options: options)
+      guard [.done, .changed, .wait].contains(response.step) else {
+        throw ProgLogError.protocolViolation("it answered a Join with a step that this program does not know")
+      }
+      return response
     }
   }
 
@@ -137,7 +137,7 @@ package struct AdminClient: Sendable {
   package func recover(
     _ address: NodeAddress, abandoning clusterID: String, newClusterID: String?, lastIndex: UInt64,
     usesArchive: Bool = true
-  ) async throws -> RecoveredCluster {
+  ) async throws -> Proglog_Admin_V1_RecoverResponse {
     var request = Proglog_Admin_V1_RecoverRequest()
     request.clusterID = clusterID
     request.newClusterID = newClusterID ?? ""
@@ -145,9 +145,7 @@ package struct AdminClient: Sendable {
     request.useArchive = usesArchive
     let message = request
     return try await self.call(address, changes: true) { admin, options in
-      let response = try await admin.recover(message, options: options)
-      return RecoveredCluster(
-        clusterID: response.clusterID, commitIndex: response.commitIndex, lastIndex: response.lastIndex)
+      try await admin.recover(message, options: options)
     }
   }
 
@@ -285,19 +283,5 @@ package struct AdminClient: Sendable {
     return try await tracker.ensuringCancellation(
       by: { client.beginGracefulShutdown() },
       { try await CallTracker.$current.withValue(tracker) { try await body(client, options) } })
-  }
-}
-
-extension JoinAnswer {
-  init(_ response: Proglog_Admin_V1_JoinResponse) throws(ProgLogError) {
-    let step: Step
-    switch response.step {
-    case .done: step = .done
-    case .changed: step = .changed
-    case .wait: step = .wait(reason: response.reason)
-    case .unspecified, .UNRECOGNIZED:
-      throw .protocolViolation("it answered a Join with a step that this program does not know")
-    }
-    self.init(step: step, clusterID: response.clusterID, role: ClusterMember.Role(response.role))
   }
 }

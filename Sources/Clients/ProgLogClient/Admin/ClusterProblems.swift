@@ -1,3 +1,5 @@
+import ProgLogAPI
+
 /// Something that is wrong in a cluster.
 package struct ClusterProblem: Sendable, Hashable {
   package enum Kind: Sendable {
@@ -54,7 +56,7 @@ package struct ClusterProblems {
       if own == nil, let sentence = absence(member) { problems.append(ClusterProblem(.transition, sentence)) }
       problems += MemberProblems(member: member, own: own).list
     }
-    problems += self.ofEachNode(.archive) { $0.remote?.problem }
+    problems += self.ofEachNode(.archive) { $0.remote?.problem.nonEmpty }
     problems += self.ofEachNode(.other) { $0.clockProblem }
     problems += self.ofEachNode(.transition) { $0.kafka?.problem }
     let settings = SettingDifferences(members: self.members, reports: self.reports)
@@ -91,5 +93,13 @@ package struct ClusterProblems {
     }
     if let problem = self.best?.retention?.erasureProblem { problems.append("erasure is overdue: \(problem)") }
     return problems
+  }
+}
+
+extension KafkaReport {
+  fileprivate var problem: String? {
+    guard !self.listeners.isEmpty, !self.unknownMembers.isEmpty else { return nil }
+    return
+      "it cannot tell Kafka's clients where they reach \(self.unknownMembers.joined(separator: ", ")): its log says why"
   }
 }

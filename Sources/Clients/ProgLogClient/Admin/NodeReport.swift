@@ -1,5 +1,11 @@
 package import Basics
-import ProgLogAPI
+package import ProgLogAPI
+
+// admin.proto describes the fields of these parts of a report.
+package typealias DiskReport = Proglog_Admin_V1_DiskStatus
+package typealias KafkaReport = Proglog_Admin_V1_KafkaStatus
+package typealias NodeTLSReport = Proglog_Admin_V1_TLSStatus
+package typealias RemoteReport = Proglog_Admin_V1_RemoteStatus
 
 /// One life of a node: its name, and the incarnation of its data directory in 32 hexadecimal digits.
 package struct NodeIdentity: Sendable, Hashable {
@@ -64,26 +70,6 @@ package struct MemberProgress: Sendable, Hashable {
     self.isActive = isActive
     self.isReplicating = isReplicating
     self.refusesEntries = refusesEntries
-  }
-}
-
-/// The certificates that a node currently uses for TLS, as SHA-256 fingerprints in hexadecimal. They change without a
-/// restart, and whoever changed them needs to know when they are in use.
-package struct NodeTLSReport: Sendable, Hashable {
-  /// The authorities that it trusts for other nodes, and for clients.
-  package var peerAuthorities: [String]
-  package var serverAuthorities: [String]
-  /// The certificates that it presents to other nodes, and to clients.
-  package var peerCertificate: String
-  package var serverCertificate: String
-
-  package init(
-    peerAuthorities: [String], serverAuthorities: [String], peerCertificate: String, serverCertificate: String
-  ) {
-    self.peerAuthorities = peerAuthorities
-    self.serverAuthorities = serverAuthorities
-    self.peerCertificate = peerCertificate
-    self.serverCertificate = serverCertificate
   }
 }
 
@@ -172,7 +158,7 @@ extension NodeIdentity {
     self.init(name: node.id, incarnation: node.incarnation)
   }
 
-  var message: Proglog_Admin_V1_Node {
+  package var message: Proglog_Admin_V1_Node {
     var node = Proglog_Admin_V1_Node()
     node.id = self.name
     node.incarnation = self.incarnation
@@ -182,18 +168,11 @@ extension NodeIdentity {
 
 extension ClusterMember.Role {
   /// `nil` for no role, and for one that this client does not know.
-  init?(_ role: Proglog_Admin_V1_Role) {
+  package init?(_ role: Proglog_Admin_V1_Role) {
     switch role {
     case .learner: self = .learner
     case .voter: self = .voter
     case .unspecified, .UNRECOGNIZED: return nil
-    }
-  }
-
-  var message: Proglog_Admin_V1_Role {
-    switch self {
-    case .learner: .learner
-    case .voter: .voter
     }
   }
 }
@@ -259,55 +238,28 @@ extension NodeReport {
     self.uncommittedBytes = status.uncommittedBytes
     self.hasSpace = status.hasRoom_p
     self.membersWithoutSpace = status.membersWithoutRoom
-    self.disk = status.hasDisk ? DiskReport(status.disk) : nil
+    self.disk = status.hasDisk ? status.disk : nil
     self.version = status.version
     self.problem = status.problem.nonEmpty
     self.restorableUntil = status.archive.restorableUntil == 0 ? nil : status.archive.restorableUntil
     self.archiveProblem = status.archive.problem.nonEmpty
-    if status.hasRemote {
-      self.remote = RemoteReport(
-        files: Int(status.remote.files), bytes: status.remote.bytes, borrowedBytes: status.remote.borrowedBytes,
-        localBytes: status.remote.localBytes, problem: status.remote.problem.nonEmpty)
-    }
+    self.remote = status.hasRemote ? status.remote : nil
     self.retention = status.hasRetention ? RetentionReport(status.retention) : nil
     self.settings = status.settings
-    self.kafka = status.hasKafka ? KafkaReport(status.kafka) : nil
+    self.kafka = status.hasKafka ? status.kafka : nil
     self.queueProblems = status.queueProblems
     self.recovery = status.hasRecovery ? RecoveryReport(status.recovery) : nil
     self.memoryProblem = status.memoryProblem.nonEmpty
     self.clockProblem = status.clockProblem.nonEmpty
     for file in ReloadedFile.allCases { self.fileVersions[file] = self.settings.removeValue(forKey: file.statusKey) }
-    self.tls = status.hasTls ? NodeTLSReport(status.tls) : nil
+    self.tls = status.hasTls ? status.tls : nil
     // A release that knows only version 1 does not say so.
     self.clusterVersion = max(1, status.clusterVersion)
     self.supportedVersion = max(1, status.supportedVersion)
   }
 }
 
-extension NodeTLSReport {
-  init(_ tls: Proglog_Admin_V1_TLSStatus) {
-    self.init(
-      peerAuthorities: tls.peer.authorities, serverAuthorities: tls.server.authorities,
-      peerCertificate: tls.peer.certificate, serverCertificate: tls.server.certificate)
-  }
-}
-
 extension String {
   /// proto3 does not tell an empty text from none.
-  fileprivate var nonEmpty: String? { self.isEmpty ? nil : self }
-}
-
-/// The starting state of a cluster that was recovered after most of another one was lost.
-package struct RecoveredCluster: Sendable, Hashable {
-  package var clusterID: String
-  /// Up to here the node knew entries to be committed. Those up to `lastIndex` are kept, whether they were or not.
-  package var commitIndex: UInt64
-  /// The last index that is kept. Any entries that the old cluster committed after it are lost.
-  package var lastIndex: UInt64
-
-  package init(clusterID: String, commitIndex: UInt64, lastIndex: UInt64) {
-    self.clusterID = clusterID
-    self.commitIndex = commitIndex
-    self.lastIndex = lastIndex
-  }
+  package var nonEmpty: String? { self.isEmpty ? nil : self }
 }

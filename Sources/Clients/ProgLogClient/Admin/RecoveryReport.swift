@@ -15,7 +15,7 @@ package struct RecoveryReport: Sendable, Hashable {
   init(_ status: Proglog_Admin_V1_RecoveryStatus) {
     self.isRunning = status.isRunning
     self.hasArchive = status.hasArchive_p
-    self.archiveProblem = status.archiveProblem.isEmpty ? nil : status.archiveProblem
+    self.archiveProblem = status.archiveProblem.nonEmpty
     guard !status.topics.isEmpty else { return }
     let listed = status.topics.map {
       "\($0.name) has \($0.offsets) \($0.offsets == 1 ? "offset" : "offsets")"
