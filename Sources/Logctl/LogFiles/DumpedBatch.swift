@@ -55,9 +55,7 @@ struct DumpedBatch: Encodable {
     bytes = batch.byteCount
     kind = Self.name(of: batch.kind)
     codec = Self.name(of: batch.codec)
-    let seconds = Double(batch.appendTime.microseconds) / 1_000_000
-    appendTime = Date(timeIntervalSince1970: seconds).formatted(
-      Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+    appendTime = TopicRecordFormat.time(milliseconds: batch.appendTime.milliseconds)
     producer =
       batch.producer.id == 0
       ? nil : ProducerFields(id: batch.producer.id, epoch: batch.producer.epoch, sequence: batch.producer.sequence)

@@ -44,7 +44,7 @@ struct TopicRecordFormat: Sendable {
   }
 
   /// RFC 3339 with milliseconds, in UTC.
-  private static func time(milliseconds: Int64) -> String {
+  static func time(milliseconds: Int64) -> String {
     // Digits that are not shown are cut off: without the half, a time that has no exact form would lose a millisecond.
     let time = Date(timeIntervalSince1970: (Double(milliseconds) + 0.5) / 1_000)
     return time.formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
