@@ -33,6 +33,13 @@ struct KeyedLineTests {
     #expect(try self.lines(line + [10], chunkBytes: 1) == [line])
   }
 
+  @Test(
+    "a value may have a CR",
+    arguments: [(Array("a:1\r2\n".utf8), 1), (Array("a:1\nb:2\r3".utf8), 2), ([58, 13, 0xFF], 1)] as [([UInt8], Int)])
+  func carriageReturns(bytes: [UInt8], count: Int) throws {
+    #expect(try self.lines(bytes).count == count)
+  }
+
   @Test("a short line is not held back until more is typed")
   func shortLine() throws {
     var (splitter, records) = (KeyedLineSplitter(limit: 100), [InputRecord]())
@@ -46,6 +53,8 @@ struct KeyedLineTests {
       ([107, 0, 58, 0, 49, 0, 10, 0], "line 1: the input is UTF-16 without a byte order mark"),
       ([0xFF, 0xFE, 0, 0, 107, 0, 0, 0], "line 1: the input is UTF-32"),
       ([0xFF, 0xFE, 58, 0, 10, 0, 107], "line 2: the input begins as UTF-16, but is not valid"),
+      (Array("a:1\rb:2\r".utf8), "line 1: the input's lines end with CR alone"),
+      (Array("a:1\rb:2".utf8), "line 1: the input's lines end with CR alone"),
     ] as [([UInt8], String)])
   func refusals(bytes: [UInt8], message: String) {
     let error = #expect(throws: KeyedLineSplitter.InvalidLine.self) { try self.lines(bytes) }

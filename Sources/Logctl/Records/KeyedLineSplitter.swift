@@ -28,7 +28,12 @@ struct KeyedLineSplitter {
     var failure: TextTranscoder.Failure?
     do { try self.transcoder.transcode(chunk, into: &text) } catch { failure = error }
     var lines = try self.splitter.lines(in: text)
-    if chunk == nil, failure == nil, let last = self.splitter.finish(), last != Self.mark { lines.append(last) }
+    if chunk == nil, failure == nil, let last = self.splitter.finish(), last != Self.mark {
+      guard self.count + lines.count > 0 || !Self.hasLinesEndingInCR(last) else {
+        throw InvalidLine(line: 1, problem: "the input's lines end with CR alone: save it with LF or CRLF")
+      }
+      lines.append(last)
+    }
     for var line in lines {
       self.count += 1
       // Files that were joined with cat have a mark at the start of later lines too.
@@ -39,6 +44,11 @@ struct KeyedLineSplitter {
       records.append(InputRecord(bytes: line, place: TextPlace(line: self.count)))
     }
     if let failure { throw InvalidLine(line: self.count + 1, problem: failure.description) }
+  }
+
+  /// Such a file would become one record. Binary values may have this byte anywhere, so only text counts.
+  private static func hasLinesEndingInCR(_ input: [UInt8]) -> Bool {
+    input.dropLast().contains(UInt8(ascii: "\r")) && String(validating: input, as: UTF8.self) != nil
   }
 
   /// Printable ASCII alternates with NUL, which a binary key hardly does for long.
