@@ -105,8 +105,8 @@ import Testing
     #expect(try lag(&tracker, now, outlooks: nil).retentionRatio == nil)
   }
 
-  @Test(arguments: [(0, 5), (100, 5), (400, 20), (3_600_000, 60)])
-  func `Many groups are observed less often`(tookMilliseconds: Int, pauseSeconds: Int) {
-    #expect(UsageMonitor.pause(afterObserving: .milliseconds(tookMilliseconds)) == .seconds(pauseSeconds))
+  @Test(arguments: [(0, 5), (50_000, 5), (100_000, 10), (1_000_000, 20)])
+  func `Many groups are observed less often`(groups: Int, pauseSeconds: Int) {
+    #expect(UsageMonitor.pause(forGroups: groups) == .seconds(pauseSeconds))
   }
 }

@@ -14,21 +14,17 @@ struct UsageMetricsService: Service {
     await cancelWhenGracefulShutdown {
       await withDiscardingTaskGroup { tasks in
         tasks.addTask { await answerScrapes() }
-        tasks.addTask { await repeatedly(monitor.observe, pausing: UsageMonitor.pause(afterObserving:)) }
+        tasks.addTask { await repeatedly(monitor.observe) }
         // By itself, because a new leader may have thousands of partitions to read.
-        tasks.addTask { await repeatedly(monitor.readMissingRecords) { _ in UsageMonitor.interval } }
+        tasks.addTask { await repeatedly(monitor.readMissingRecords) }
       }
     }
   }
 
-  /// - Parameter pause: takes the time that the work took last.
-  private func repeatedly(_ work: () async throws -> Void, pausing pause: (Duration) -> Duration) async {
-    var took = Duration.zero
-    while (try? await Task.sleep(for: pause(took))) != nil {  // A period of sampling.
-      let began = ContinuousClock.now
+  private func repeatedly(_ work: () async throws -> Void) async {
+    while (try? await Task.sleep(for: monitor.pause)) != nil {  // A period of sampling.
       // It throws only when the node stops.
       try? await work()
-      took = .now - began
     }
   }
 

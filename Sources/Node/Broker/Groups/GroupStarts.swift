@@ -52,7 +52,7 @@ struct GroupStarts: Sendable {
   }
 
   /// A consumer asks at once, or after a few retries. A later answer may be for another program on its host.
-  private static let askingTime = Duration.seconds(30)
+  static let askingTime = Duration.seconds(30)
 
   private var starts: [String: [PartitionNumber: Start]] = [:]
 

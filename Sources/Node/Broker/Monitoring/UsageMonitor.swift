@@ -8,11 +8,11 @@ import Synchronization
 /// Makes reports of topics, groups and queues. The event loop only hands out its tables; all that takes time for each partition runs here.
 package actor UsageMonitor {
   /// The least time between calls of ``observe()``: how exactly the age of a record is known. Kafka's consumers commit this often.
-  package static let interval = Duration.seconds(5)
-  /// Observing visits every group. A pause of so many times its duration keeps that under 2 % of a core.
-  private static let pauseToWork = 50
-  /// Ages are still worth reporting if they are this exact. It also bounds the pause after the process was frozen.
-  private static let longestPause = Duration.seconds(60)
+  private static let interval = Duration.seconds(5)
+  /// Observing a group takes 2 to 4 µs, so this keeps an idle server at a few percent of a core.
+  private static let pausePerGroup = Duration.microseconds(100)
+  /// ``GroupStarts`` must see a member twice within its asking time.
+  private static let longestPause = GroupStarts.askingTime * 2 / 3
   /// Read at the end of a partition in search of markers, which have under 100 bytes each.
   private static let trailingBytes = 4 << 10
 
@@ -20,6 +20,8 @@ package actor UsageMonitor {
   private let retention: RetentionPolicy
   private var tracker = LagTracker()
   private var hasQueues = false
+  /// The time until the next ``observe()``, which visits every group.
+  package private(set) var pause = interval
 
   /// - Parameter retention: the cluster's.
   package init(broker: Broker, retention: RetentionPolicy) {
@@ -40,12 +42,9 @@ package actor UsageMonitor {
       queues: queues.map { UsageReport.Queue($0.dated(by: tracker, at: snapshot.time)) })
   }
 
-  /// Returns the time until the next ``observe()``, given how long the last one took.
-  package static func pause(afterObserving took: Duration) -> Duration {
-    min(max(interval, took * pauseToWork), longestPause)
-  }
+  static func pause(forGroups count: Int) -> Duration { min(max(interval, pausePerGroup * count), longestPause) }
 
-  /// Notes where the partitions end. Call it after each ``pause(afterObserving:)``.
+  /// Notes where the partitions end. Call it after each ``pause``.
   package func observe() async throws {
     if let snapshot = try await snapshot() { _ = observe(snapshot) }
   }
@@ -55,6 +54,7 @@ package actor UsageMonitor {
     tracker.observe(snapshot, queues: queues)
     _ = broker.groups.starts.withLock { [starts = tracker.starts] in exchange(&$0, with: starts) }
     hasQueues = !queues.isEmpty
+    pause = Self.pause(forGroups: snapshot.groups?.groups.count ?? 0)
     publishAges()
     return queues
   }
@@ -66,7 +66,7 @@ package actor UsageMonitor {
     _ = broker.queues.ages.withLock { exchange(&$0, with: ages) }
   }
 
-  /// Reads what observations cannot tell, such as the age of records from before this node led. Call it every ``interval``.
+  /// Reads what observations cannot tell, such as the age of records from before this node led. Call it after each ``pause``.
   ///
   /// One read is under way at a time, so that consumers keep a reader thread.
   package func readMissingRecords() async throws {
