@@ -33,7 +33,7 @@ int fdatasync(int descriptor) {
   snprintf(path, sizeof path, "%s/%d", getenv("SYNC_DELAYS"), getpid());
   FILE *file = fopen(path, "r");
   if (file) {
-    if (fscanf(file, "%u", &delay) == 1) usleep(delay);
+    if (fscanf(file, "%u", &delay) == 1) usleep(delay);  // This is the fault: a slow disk.
     fclose(file);
   }
   return syscall(SYS_fdatasync, descriptor);

@@ -1,7 +1,7 @@
 /// The size limit of a Fetch response, even if the client accepts more: it stays in memory until the client has read it.
 enum FetchSize {
   static let usualBytes = 4 << 20
-  /// A response of this size keeps the event loop busy for some milliseconds.
+  /// This bounds what one client that does not read can hold, however many partitions it names.
   private static let largestBytes = 16 << 20
   /// Each partition costs a request about as much time as a quarter of this, whether the response has room for it or not.
   private static let bytesPerPartition = 16 << 10
