@@ -45,13 +45,15 @@ import Testing
     .version(VersionRaise(version: version, supported: [peer: .newest]))
   }
 
-  private static func withoutTopics(_ context: inout Command.Context) {
-    (context.state, context.committedVersion) = (DerivedState(), .log)
+  private static func withOldVersion(_ context: inout Command.Context) {
+    context.state = DerivedState()
+    context.committedVersion = .log
+    context.refusal = .oldVersion(.log)
   }
 
   static func examples() throws -> [Example] {
     let (new, repeated) = (Command.topic(try creation("bills", id: 2)), Command.topic(try creation("orders", id: 1)))
-    let allGroups = GroupChanges([("h", .generation(ByteBuffer(repeating: 0, count: StateLimits.version2.groupBytes)))])
+    let allGroups = GroupChanges([("h", .generation(ByteBuffer(repeating: 0, count: StateLimits.standard.groupBytes)))])
     let unknown = ProducerEpoch(id: 1, epoch: 0)
     return [
       Example("a new topic", new, .entries(1, .readable)),
@@ -59,7 +61,7 @@ import Testing
       Example(
         "an unknown topic", .topic(.alter(id: TopicID(high: 9, low: 9), partitions: 2, settings: nil)),
         .refused("topic")),
-      Example("a topic before the version", new, .refused("unsupported"), withoutTopics),
+      Example("a topic before the version", new, .refused("oldVersion"), withOldVersion),
       Example("a creation on a full disk", new, .refused("refused")) { $0.refusal = noSpace },
       Example("a deletion on a full disk", delete, .entries(1, .readable)) { $0.refusal = noSpace },
       Example("a deletion at a follower", delete, .refused("notLeader")) { $0.refusal = .notLeader(nil) },
@@ -67,7 +69,7 @@ import Testing
       Example("a group", group, .entries(1, .committed)),
       Example("a group beside open records", group, .entries(1, .committed)) { $0.hasUnproposedRecords = true },
       Example("a group on a full disk", group, .refused("refused")) { $0.refusal = noSpace },
-      Example("a group before the version", group, .refused("noTopics"), withoutTopics),
+      Example("a group before the version", group, .refused("oldVersion"), withOldVersion),
       Example("a group larger than an entry", group, .refused("groupsFull")) { $0.maximumEntryBytes = 100 },
       Example("a group when the open turn fills the table", group, .refused("groupsFull")) {
         $0.unproposedEntries = [.groupChanges(allGroups, timestamp: time)]
@@ -76,10 +78,10 @@ import Testing
       Example(
         "a transaction of an unknown producer", .transaction("t", .end(unknown, commits: true)), .refusedAfterCommit),
       Example("a transaction beside open records", start, .refused("notReady")) { $0.hasUnproposedRecords = true },
-      Example("a transaction before the version", start, .refused("noTopics"), withoutTopics),
-      Example("a new version", raise(to: .topics), .entries(1, .readable), withoutTopics),
-      Example("a version that is proposed", raise(to: .topics), .entries(1, .readable)) { $0.committedVersion = .log },
-      Example("a version that is committed", raise(to: .topics), .entries(0, .readable)),
+      Example("a transaction before the version", start, .refused("oldVersion"), withOldVersion),
+      Example("a new version", raise(to: .newest), .entries(1, .readable), withOldVersion),
+      Example("a version that is proposed", raise(to: .newest), .entries(1, .readable)) { $0.committedVersion = .log },
+      Example("a version that is committed", raise(to: .newest), .entries(0, .readable)),
       Example("an earlier version", raise(to: .log), .refused("version")),
     ]
   }
@@ -88,13 +90,13 @@ import Testing
   private func context() throws -> Command.Context {
     var state = DerivedState()
     let entries = [
-      RecordBatch(clusterVersion: .topics), .topicChange(try Self.creation("orders", id: 1), timestamp: Self.time),
+      RecordBatch(clusterVersion: .newest), .topicChange(try Self.creation("orders", id: 1), timestamp: Self.time),
     ]
     for (index, entry) in zip(UInt64(1)..., entries) {
       state.apply(entry.stamped(index: LogIndex(index), term: Term(1), baseOffset: Offset(0), appendTime: Self.time))
     }
     return Command.Context(
-      state: state, committedVersion: .topics, refusal: nil, unproposedEntries: [], hasUnproposedRecords: false,
+      state: state, committedVersion: .newest, refusal: nil, unproposedEntries: [], hasUnproposedRecords: false,
       time: Self.time, maximumEntryBytes: 1 << 20)
   }
 
@@ -127,7 +129,6 @@ import Testing
     if let label = Mirror(reflecting: value).children.first?.label { return label }
     return switch value as? ProduceError {
     case .notReady?: "notReady"
-    case .noTopics?: "noTopics"
     case .groupsFull?: "groupsFull"
     default: "\(value)"
     }
@@ -140,7 +141,7 @@ import Testing
 
   @Test func `Only changes of groups join the open turn`() {
     #expect(
-      [Self.delete, Self.group, Self.start, Self.raise(to: .topics)].map(\.proposesOpenTurnFirst) == [
+      [Self.delete, Self.group, Self.start, Self.raise(to: .newest)].map(\.proposesOpenTurnFirst) == [
         true, false, true, true,
       ])
   }

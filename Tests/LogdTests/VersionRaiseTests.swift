@@ -19,12 +19,12 @@ import Testing
       peer("a"), address: "a:8400", configuration: Raft.Configuration(clusterID: "alpha", members: members),
       leader: peer("a"), isCommitted: isCommitted, hasCommittedInTerm: true,
       transferTarget: transfersTo.map { peer($0) }, absent: absent)
-    status.supportedVersion = .topics
+    status.supportedVersion = .newest
     return status
   }
 
   private func raise(
-    to version: UInt32 = 2, _ supported: [(Peer, UInt32)] = ["a", "b", "c"].map { (VersionRaiseTests.peer($0), 2) }
+    to version: UInt32 = 6, _ supported: [(Peer, UInt32)] = ["a", "b", "c"].map { (VersionRaiseTests.peer($0), 6) }
   ) -> VersionRaise {
     VersionRaise(
       version: ClusterVersion(rawValue: version),
@@ -33,24 +33,42 @@ import Testing
 
   @Test func `All members are there and can do it`() {
     #expect(raise().refusal(in: .log, Self.leader()) == nil)
-    #expect(raise().refusal(in: .topics, Self.leader()) == nil)
+    #expect(raise().refusal(in: .newest, Self.leader()) == nil)
   }
 
   @Test func `There is no way back, and none ahead of the program`() {
     #expect(raise(to: 1).refusal(in: .topics, Self.leader()) == .lower(than: .topics))
-    for version: UInt32 in [0, 3] {
+    for version: UInt32 in [0, ClusterVersion.newest.rawValue + 1] {
       #expect(
         raise(to: version).refusal(in: .log, Self.leader())
-          == .unknownVersion(ClusterVersion(rawValue: version), newest: .topics))
+          == .unknownVersion(ClusterVersion(rawValue: version), newest: .newest))
     }
   }
 
   @Test func `A member that cannot do it, or was not asked, or is not there, holds it up by name`() {
-    let old = raise([(Self.peer("a"), 2), (Self.peer("b"), 1), (Self.peer("c"), 2)])
+    let old = raise([(Self.peer("a"), 6), (Self.peer("b"), 5), (Self.peer("c"), 6)])
     #expect(old.refusal(in: .log, Self.leader()) == .tooOld([NodeID("b")]))
-    let replaced = raise([(Self.peer("a"), 2), (Self.peer("b"), 2), (Self.peer("c", 9), 2)])
+    let replaced = raise([(Self.peer("a"), 6), (Self.peer("b"), 6), (Self.peer("c", 9), 6)])
     #expect(replaced.refusal(in: .log, Self.leader()) == .unasked([NodeID("c")]))
     #expect(raise().refusal(in: .log, Self.leader(absent: ["b"])) == .unreachable([NodeID("b")]))
+  }
+
+  private func automatic(_ supported: [String: ClusterVersion]) -> VersionRaise {
+    .toOldestServed(supported: Dictionary(uniqueKeysWithValues: supported.map { (Self.peer($0), $1) }))
+  }
+
+  @Test func `A leader that serves nobody waits for every member but those that are down`() {
+    let withoutC = automatic(["a": .newest, "b": .version6])
+    #expect(withoutC.refusal(in: .version5, Self.leader(absent: ["c"])) == nil)
+    #expect(withoutC.refusal(in: .version5, Self.leader()) == .unasked([NodeID("c")]))
+    #expect(withoutC.olderVoter(Self.leader()) == nil)
+  }
+
+  @Test(arguments: [[], ["c"]] as [Set<String>])
+  func `A voter of an older release keeps the version, and is to lead`(absent: Set<String>) {
+    let raise = automatic(["a": .newest, "b": .newest, "c": .version5])
+    #expect(raise.refusal(in: .version5, Self.leader(absent: absent)) == .tooOld([NodeID("c")]))
+    #expect(raise.olderVoter(Self.leader(absent: absent)) == NodeID("c"))
   }
 
   @Test func `Not while members or the leader are being changed`() {

@@ -33,6 +33,13 @@ import Testing
     ledger.producers?.producers[7]?.batches.last.map { $0.sequence + 1 }
   }
 
+  private func start(of ledger: inout LogLedger, committing index: UInt64) -> Offset {
+    let before = ledger.start
+    let hasMoved = ledger.committed(through: LogIndex(index))
+    #expect(hasMoved == (ledger.start != before))
+    return ledger.start
+  }
+
   @Test("producers are known up to the newest batch, committed or not")
   func producers() {
     var ledger = LogLedger(state([batch(1, sequence: 0)]), end: end(2))
@@ -94,11 +101,10 @@ import Testing
     ledger.appended([batch(1, sequence: 0), batch(2, sequence: 1)])
     ledger.appended([stamped(.retention(from: Offset(1), timestamp: Self.time), 3)])
     ledger.appended([stamped(.retention(from: Offset(2), timestamp: Self.time), 4)])
-    #expect(ledger.committed(through: LogIndex(2)) == nil)
-    #expect(ledger.committed(through: LogIndex(3)) == .init(offset: Offset(1)))
+    #expect(start(of: &ledger, committing: 2) == Offset(0))
+    #expect(start(of: &ledger, committing: 3) == Offset(1))
     ledger.truncating(from: LogIndex(4), WriteTicket(1))
-    #expect(ledger.committed(through: LogIndex(9)) == nil)
-    #expect(ledger.start == Offset(1))
+    #expect(start(of: &ledger, committing: 9) == Offset(1))
   }
 
   @Test("an entry that was found in the log counts once all that was found is committed")
@@ -106,22 +112,16 @@ import Testing
     let found = state([stamped(.retention(from: Offset(5), timestamp: Self.time), 6)])
     var ledger = LogLedger(found, end: end(9))
     #expect(ledger.start == Offset(0))
-    #expect(ledger.committed(through: LogIndex(7)) == nil)
-    #expect(ledger.committed(through: LogIndex(8)) == .init(offset: Offset(5)))
+    #expect(start(of: &ledger, committing: 7) == Offset(0))
+    #expect(start(of: &ledger, committing: 8) == Offset(5))
   }
 
-  @Test func `With topics the start of log no longer says which segments can go`() {
+  @Test func `A change of the topics' starts moves that of log`() {
     var ledger = LogLedger(DerivedState(), end: end(1))
-    ledger.appended([batch(1, sequence: 0), stamped(RecordBatch(clusterVersion: .topics), 2)])
-    #expect(!ledger.logStart.hasTopics)
-    let begun = ledger.committed(through: LogIndex(2))
-    #expect(begun?.hasTopics == true)
     let change = TopicChange.moveStarts(log: Offset(1), index: LogIndex(2), partitions: [:])
+    ledger.appended([batch(1, sequence: 0), stamped(RecordBatch(clusterVersion: .newest), 2)])
     ledger.appended([stamped(.topicChange(change, timestamp: Self.time), 3)])
-    let moved = ledger.committed(through: LogIndex(3))
-    #expect(moved == .init(offset: Offset(1), hasTopics: true))
-    // An entry for its time says nothing of topics.
-    ledger.appended([stamped(.retention(from: Offset(1), timestamp: Self.time), 4)])
-    #expect(ledger.committed(through: LogIndex(4)) == nil)
+    #expect(start(of: &ledger, committing: 2) == Offset(0))
+    #expect(start(of: &ledger, committing: 3) == Offset(1))
   }
 }

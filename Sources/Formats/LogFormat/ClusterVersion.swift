@@ -23,6 +23,8 @@ package struct ClusterVersion: RawRepresentable, Comparable, Hashable, Sendable,
   package static let version5 = ClusterVersion(rawValue: 5)
   /// Merges that keep a batch's codec and remove finished jobs anywhere, and fields for the notes of queues.
   package static let version6 = ClusterVersion(rawValue: 6)
+  /// The data of earlier versions is read, and its cluster raised to this version before any client is served.
+  package static let oldestServed = version6
   /// New clusters begin with this version.
   package static let newest = version6
 

@@ -77,7 +77,7 @@ struct NodeService: Service {
     let fileEnvironment = SystemFileEnvironment(log: log, eventLoop: loop, logger: logger)
     let nodeFiles = try await makeFiles(of: replica, environment: fileEnvironment, on: readers)
     let periodicTasks = try await loop.submit {
-      replica.startPeriodicTasks(retention: configuration.retention, every: TimeAmount(configuration.retentionInterval))
+      replica.startPeriodicTasks(countingEvery: TimeAmount(configuration.retentionInterval))
     }.get()
     defer { for task in periodicTasks { task.cancel() } }
 
@@ -126,6 +126,7 @@ struct NodeService: Service {
       APIService(apis: ([rpc, http, kafka, registry] as [(any Service)?]).compactMap { $0.map(watchdog.watching) }),
     ]
     services.append(try makeJoiner(replica, contact))
+    services.append(VersionRaiser(control: replica, calls: configuration.nodeCalls, logger: logger))
     services.append(
       FileReloader(
         security: security, files: files, mounted: mounted, requests: reloads, readers: readers, logger: logger))

@@ -88,10 +88,8 @@ struct RPCService: Service {
         begin(status.clusterID ?? ClusterID.random(), completion: serve)
       } else if status.configuration?.voters != [replica.peer] || status.raft.lostThrough != nil {
         serve()
-      } else if configuration.bootstrap {
-        replica.resumeBootstrap(completion: serve)
       } else {
-        replica.whenLed(serve)
+        replica.whenServing(serve)
       }
     }.get()
     try await led.futureResult.get()

@@ -238,11 +238,9 @@ extension SettingKey {
       )
     case .initialClusterVersion:
       Setting(
-        .count(Int(ClusterVersion.log.rawValue)...Int(ClusterVersion.newest.rawValue)), \.initialClusterVersion,
-        """
-        The version of a cluster that this node starts. Choose a lower one if nodes of an earlier release are to join: 1 has \
-        no topics, and queues need 4.
-        """)
+        .clusterVersion, \.initialClusterVersion,
+        "The version of a cluster that this node starts. Servers of the previous release can join only one that they support."
+      )
     case .development:
       Setting(
         .toggle, \.isDevelopment,

@@ -1,5 +1,6 @@
 import Basics
 import ConfigFiles
+import LogFormat
 import Logging
 import Telemetry
 
@@ -133,6 +134,20 @@ extension SettingType<Int> {
             "\"\(text)\" is not a valid number here", allowed: "use \(range.lowerBound) to \(range.upperBound)")
         }
         return count
+      }, text: { "\($0)" })
+  }
+
+  static var clusterVersion: Self {
+    let oldest = Int(ClusterVersion.oldestServed.rawValue)
+    return Self(
+      placeholder: "number",
+      parse: { text throws(UnusableValue) in
+        if let version = Int(text), (1..<oldest).contains(version) {
+          throw UnusableValue(
+            "this release serves no cluster of version \(version)",
+            allowed: "remove the setting, and upgrade all servers to 0.6.0 or later")
+        }
+        return try count(oldest...Int(ClusterVersion.newest.rawValue)).parse(text)
       }, text: { "\($0)" })
   }
 

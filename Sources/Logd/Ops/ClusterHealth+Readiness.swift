@@ -15,7 +15,7 @@ extension ClusterHealth {
       )
     case .unconfirmed:
       .failing("the node has not caught up with a leader within --max-staleness: see 'logctl cluster status'")
-    case .diverged(let why): .failing(why)
+    case .diverged(let why), .oldVersion(let why): .failing(why)
     case .lacksFiles(let lack): .failing("the node is not a full copy: \(lack)")
     case .diskStalled: .failing("the node's disk does not complete writes: check the volume and the kernel's log")
     case .ready: .passing

@@ -39,8 +39,6 @@ package protocol ReplicatedLog: AnyObject, Sendable {
   var transactions: TransactionTable? { get }
   var producers: TopicProducers? { get }
   var clusterVersion: ClusterVersion { get }
-  /// Also before this node knows what is committed, when it is that of its whole log. For what clients are told to expect.
-  var lastKnownVersion: ClusterVersion { get }
   var limits: StateLimits { get }
   /// How far a leader lets the tables grow. It includes all that was proposed, and is nil while that is not known.
   var stateBudget: StateBudget? { get }

@@ -55,7 +55,6 @@ package protocol TableChange: Hashable, Sendable {
 
 extension TableChange {
   var entryKind: BatchKind { Table.entryKind }
-  var feature: Feature { Table.feature }
 
   var payload: ByteBuffer {
     guard Table.entryKind == .tagged else { return encoded() }
@@ -70,8 +69,6 @@ package struct AnyTableChange: Hashable, Sendable {
   let base: any TableChange
 
   package init(base: any TableChange) { self.base = base }
-
-  package var feature: Feature { base.feature }
 
   package static func == (left: Self, right: Self) -> Bool { AnyHashable(left.base) == AnyHashable(right.base) }
   package func hash(into hasher: inout Hasher) { hasher.combine(base) }

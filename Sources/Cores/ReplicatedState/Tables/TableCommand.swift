@@ -25,7 +25,6 @@ package protocol TableCommand: Sendable {
 }
 
 extension TableCommand {
-  package var feature: Feature { Table.feature }
   package var isAllowedOnFullDisk: Bool { false }
   package var writesGroupOffsets: Bool { false }
   package var recordBytes: Int? { nil }

@@ -13,6 +13,7 @@ package final class ClusterHealth: Sendable {
     case unconfirmed
     /// The leader lacks entries that are committed here.
     case diverged(String)
+    case oldVersion(String)
     case lacksFiles(String)
     case diskStalled
     case ready

@@ -7,13 +7,13 @@ package import ReplicatedState
 package struct RetentionStatus: Sendable {
   /// Where the cluster keeps its hold.
   package enum Source: Sendable {
-    case notes
-    /// After an upgrade to version 4, or in a new cluster. The leader deletes nothing until it has committed the notes of a quorum.
+    /// A cluster that is new, restored, or raised from version 3 or earlier. Its leader deletes nothing until it has committed the
+    /// notes of a quorum.
     case notesUntilAdopted
     case table
   }
 
-  package var source = Source.notes
+  package var source = Source.notesUntilAdopted
   /// In a ``NodeStatus``, it includes the table with all that was proposed.
   package var note = RetentionNote()
   /// The note to store and to send to the members. It has nothing of an uncommitted entry. Set in a ``NodeStatus`` only.
@@ -30,12 +30,10 @@ package struct RetentionStatus: Sendable {
   package var offsetsRetention = DeletionSettings.defaultOffsetsRetention
   /// The cluster's retention by the other voters' settings, or zero if none is known. Set in a ``NodeStatus`` only.
   package var retentionOfOthers = RetentionPolicy(maximumBytes: 0, maximumAge: .zero)
-  /// As the leader of this term, the node has read the notes of a quorum, or has the committed table.
+  /// As the leader of this term, the node has the committed table.
   package var informedIn: Term?
   /// The last hold that this node, as the leader, has stored on a quorum, and the members that lack it.
   package var shared: (hold: RetentionHold, uninformed: [String])?
-  /// On a leader: the hold that it has last told a quorum of these voters.
-  package var told: (hold: RetentionHold, voters: [Peer])?
   /// On a leader: an administrator wants what was removed before the first entry erased, and that is done up to the second.
   package var requestedIndex = LogIndex(0)
   package var erasedIndex = LogIndex(0)
@@ -49,9 +47,7 @@ package struct RetentionStatus: Sendable {
   package init() {}
 
   /// The request that a sweep has to serve. The table also has those that an earlier leader has finished.
-  package var pendingIndex: LogIndex {
-    source == .table && erasedIndex >= requestedIndex ? LogIndex(0) : requestedIndex
-  }
+  package var pendingIndex: LogIndex { erasedIndex >= requestedIndex ? LogIndex(0) : requestedIndex }
 
   package var erasureProblem: String? { diskProblem ?? archiveProblem }
 }

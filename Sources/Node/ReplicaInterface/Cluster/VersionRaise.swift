@@ -6,10 +6,19 @@ package struct VersionRaise: Hashable, Sendable {
   package var version: ClusterVersion
   /// The newest version of each member, as it told the administrator.
   package var supported: [Peer: ClusterVersion]
+  /// Whether a member that is down does not count. The entry needs a quorum all the same.
+  private var ignoresSilentMembers = false
 
   package init(version: ClusterVersion, supported: [Peer: ClusterVersion]) {
     self.version = version
     self.supported = supported
+  }
+
+  /// The raise that a leader makes unasked. It serves nobody until then, so it does not wait for members that are down.
+  package static func toOldestServed(supported: [Peer: ClusterVersion]) -> Self {
+    var raise = Self(version: .oldestServed, supported: supported)
+    raise.ignoresSilentMembers = true
+    return raise
   }
 
   /// Why not now.
@@ -40,13 +49,32 @@ package struct VersionRaise: Hashable, Sendable {
     guard status.raft.isConfigurationCommitted, status.raft.transferTarget == nil,
       let members = status.configuration?.members.map(\.peer)
     else { return .changing }
-    let unasked = members.filter { supported[$0] == nil }
+    let silent = status.raft.followers.filter { !$0.isActive }.map(\.peer)
+    let unasked = members.filter { supported[$0] == nil && !(ignoresSilentMembers && silent.contains($0)) }
     guard unasked.isEmpty else { return .unasked(unasked.map(\.id)) }
-    let old = members.filter { supported[$0].map { $0 < version } ?? true }
+    let old = members.filter { supported[$0].map { $0 < version } ?? false }
     guard old.isEmpty else { return .tooOld(old.map(\.id)) }
-    let silent = status.raft.followers.filter { !$0.isActive }
-    return silent.isEmpty ? nil : .unreachable(silent.map(\.peer.id))
+    return silent.isEmpty || ignoresSilentMembers ? nil : .unreachable(silent.map(\.id))
   }
+
+  /// Returns a voter of an older release, which can serve clients as the leader while the version stays.
+  ///
+  /// - Parameter status: of the leader.
+  package func olderVoter(_ status: NodeStatus) -> NodeID? {
+    status.configuration?.voters.first { supported[$0].map { $0 < version } ?? false }?.id
+  }
+}
+
+extension ClusterVersion {
+  /// Completes a sentence such as "this node serves no reads, because …", for a version before ``oldestServed``.
+  package var obsolescence: String {
+    "its log has cluster version \(self), and this release serves clients only from version \(Self.oldestServed) on"
+  }
+
+  package static let remedyForObsolescence =
+    "upgrade all servers to 0.6.0 or later, and run 'logctl cluster upgrade' unless the leader raises the version itself"
+
+  package var refusal: String { "this node serves no clients, because \(obsolescence): \(Self.remedyForObsolescence)" }
 }
 
 extension VersionRaise.Refusal: CustomStringConvertible {

@@ -91,7 +91,6 @@ extension Command {
     case .table(let command): return try Self.plan(command, state, context)
     case .expiry(let deletion): return try Command(expiring: deletion.subject).plan(in: context, status: status())
     case .limits(let limits):
-      try state.require(.tableLimits)
       if let problem = limits.problem { throw .invalid(problem) }
       return Plan(entries: [.change(.limits(limits), timestamp: context.time)], answerWhen: .readable)
     }
@@ -105,16 +104,12 @@ extension Command {
       (.refused(.noSpace), .topic(.moveStarts)):
       true
     case (.refused(.noSpace), .table(let command)): command.isAllowedOnFullDisk
+    case (.oldVersion, .version): true
     default: false
     }
   }
 
   private static func plan(_ change: TopicChange, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
-    guard state.clusterVersion.has(.topics) else { throw .unsupported(state.clusterVersion) }
-    if case .softDelete(let id) = change, !state.clusterVersion.has(.undelete) {
-      return try plan(.delete(id: id), state, context)
-    }
-    if let feature = change.feature { try state.require(feature) }
     if let refusal = state.mirrors.refusal(of: change, in: state.topics) { throw .notWritten(.mirrored(refusal)) }
     try checkCompaction(of: change, state, context)
     try context.budget?.checkGrowth(of: .partitions, to: partitionCount(after: change, in: state))
@@ -168,7 +163,6 @@ extension Command {
     _ command: some TableCommand, _ state: DerivedState, _ context: Context
   ) throws(Failure) -> Plan {
     guard !command.writesGroupOffsets || context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
-    try state.require(command.feature)
     if let changes = command as? AccessChanges {
       try context.budget?.checkGrowth(of: .access, to: accessBytes(after: changes, in: state))
     }
@@ -191,8 +185,6 @@ extension Command {
   }
 
   private static func plan(_ changes: GroupChanges, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
-    guard state.clusterVersion.has(.topics) else { throw .notWritten(.noTopics) }
-    for case (_, .records) in changes.changes { try state.require(.consumerProtocol) }
     // A change adds less to the groups than its entry has.
     let reserved = context.unproposedEntries.reduce(0) { $0 + ($1.kind == .groupChanges ? $1.byteCount : 0) }
     guard state.groups.hasSpace(for: changes, reserved: reserved) else { throw .notWritten(.groupsFull) }
@@ -206,8 +198,6 @@ extension Command {
   ) throws(Failure) -> Plan {
     // Callers that were answered during the last proposal may have appended more already.
     guard !context.hasUnproposedRecords, context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
-    guard state.clusterVersion.has(.topics) else { throw .notWritten(.noTopics) }
-    if case .endAndAdvance = request { try state.require(.transactionsVersion2) }
     // Its marker would take an offset that belongs to the source.
     if case .add(_, let partitions) = request,
       let refusal = partitions.sorted().lazy.compactMap({ state.refusal(toWrite: $0) }).first
@@ -229,11 +219,5 @@ extension Command {
     // A raise that is proposed and not committed is repeated, as a change of a topic is.
     let isDone = state.clusterVersion >= raise.version && context.committedVersion >= raise.version
     return Plan(entries: isDone ? [] : [RecordBatch(clusterVersion: raise.version)], answerWhen: .readable)
-  }
-}
-
-extension DerivedState {
-  func require(_ feature: Feature) throws(Command.Failure) {
-    guard clusterVersion.has(feature) else { throw .needs(feature) }
   }
 }

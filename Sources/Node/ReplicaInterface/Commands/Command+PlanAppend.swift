@@ -7,11 +7,9 @@ extension Command {
   static func plan(_ append: ConditionalWrite, _ state: DerivedState, _ context: Context) throws(Failure) -> Plan {
     // Callers that were answered during the last proposal may have appended more already.
     guard !context.hasUnproposedRecords, context.unproposedEntries.isEmpty else { throw .notWritten(.notReady) }
-    guard state.clusterVersion.has(.topics) else { throw .notWritten(.noTopics) }
     let numbers = Array(Set(append.writes.map(\.partition)).union(append.expectedEnds.keys))
     guard numbers.allSatisfy({ $0 != .log && state.topics.isLive($0) }) else { throw .notWritten(.partitionDeleted) }
     let changes = try changes(of: append, state)
-    for change in append.tableChanges { try state.require(change.feature) }
 
     let ends = Dictionary(uniqueKeysWithValues: zip(numbers, state.topics.nextOffsets(of: numbers)))
     guard append.expectedEnds.allSatisfy({ ends[$0.key] == $0.value }) else {
@@ -35,7 +33,6 @@ extension Command {
 
   private static func changes(of append: ConditionalWrite, _ state: DerivedState) throws(Failure) -> GroupChanges? {
     guard let (group, offsets) = append.commit else { return nil }
-    try state.require(.offsetsInAppend)
     guard offsets.keys.allSatisfy(state.topics.isLive) else { throw .notWritten(.partitionDeleted) }
     let changes = GroupChanges([(group, .offsets(offsets))])
     guard state.groups.hasSpace(for: changes) else { throw .notWritten(.groupsFull) }

@@ -27,10 +27,6 @@ package enum Command: Sendable {
   package enum Failure: Error, Sendable {
     case topic(TopicRefusal)
     case table(any TableRefusal)
-    /// The cluster has this version, which has no topics.
-    case unsupported(ClusterVersion)
-    /// The cluster's version is older than this feature.
-    case needs(Feature)
     /// A value is out of range; the text says which.
     case invalid(String)
     case version(VersionRaise.Refusal)

@@ -1,3 +1,5 @@
+package import LogFormat
+
 /// Why this node cannot tell where the log ends.
 package enum EndUnconfirmed: Error, Sendable, Equatable {
   /// No leader is known, or it was deposed, or does not answer.
@@ -8,6 +10,8 @@ package enum EndUnconfirmed: Error, Sendable, Equatable {
   case notMember
   /// The request was judged by topics or rights that have since turned out to be old.
   case outdated
+  /// The cluster has yet to be raised from this version.
+  case oldVersion(ClusterVersion)
   case overloaded
   case shuttingDown
 }
@@ -21,6 +25,7 @@ extension EndUnconfirmed: CustomStringConvertible {
         + "again, or ask another node"
     case .notMember: "this node is not a member of its cluster; ask another node"
     case .outdated: "this node's topics or rights were out of date when the request came; try again"
+    case .oldVersion(let version): version.refusal
     case .overloaded: "too many reads are waiting for the leader to confirm where the log ends; try again later"
     case .shuttingDown: "the server is shutting down"
     }

@@ -1,4 +1,5 @@
 package import CommitLog
+package import LogFormat
 package import ReplicatedState
 
 /// Why a record was not appended. Unless a case says otherwise, nothing of it is in the log, nor will be.
@@ -26,8 +27,8 @@ package enum ProduceError: Error, Sendable {
   /// Batches of the producer before this one are missing.
   case sequenceGap(sequence: UInt64, expected: UInt64)
   case shuttingDown
-  /// The cluster has no topics yet.
-  case noTopics
+  /// The cluster has yet to be raised from this version.
+  case oldVersion(ClusterVersion)
   /// The partition's topic was deleted.
   case partitionDeleted
   /// Only a copier may write to the topic; the text says which.
@@ -66,7 +67,7 @@ extension ProduceError: CustomStringConvertible {
       "sequence \(sequence) leaves a gap, since this producer's next is \(expected): send the missing records first, "
         + "or start a new epoch"
     case .shuttingDown: "the server is shutting down"
-    case .noTopics: "the cluster's version has no topics yet; raise it with 'logctl cluster upgrade'"
+    case .oldVersion(let version): version.refusal
     case .partitionDeleted: "the topic was deleted"
     case .groupsFull:
       "consumer groups have reached the cluster's limit in bytes, or one change of them a batch's: delete some that are "

@@ -114,7 +114,7 @@ package final class ArchiveDriver: Sendable {
       try await ArchiveRecovery(files: files, need: need, threads: threads).attempt(with: withStore)
     }
     guard phase.withLock({ $0 }) != .closed, let view = try await files.replica.fileView(), view.leads,
-      let cluster = view.status.clusterID
+      view.status.clusterVersion >= .oldestServed, let cluster = view.status.clusterID
     else { return }
     tenure.withLock { $0 = Tenure(start: now, health: ArchiveHealth(interval: files.settings.archiveInterval)) }
     defer {

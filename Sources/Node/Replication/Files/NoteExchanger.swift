@@ -10,8 +10,8 @@ import ReplicatedState
 
 /// Keeps the members' ``RetentionNote``s alike, and reports holds and overdue erasure.
 ///
-/// The rounds go on when the hold is in the log. A member with a full disk accepts no entry behind a record, and up to 0.5.0
-/// it drops expired segments by itself unless a note tells it of the hold.
+/// The rounds go on when the hold is in the log. A member with a full disk accepts no entry behind a record, and may be the one
+/// from which a cluster is recovered.
 struct NoteExchanger {
   private static let askTimeout = Duration.seconds(3)
   /// Between rounds while a member that is there has not answered.
@@ -56,14 +56,14 @@ struct NoteExchanger {
       } catch { failure = error }
     }
     if status.raft.role.role == .leader, let members = status.configuration {
-      try await exchange(status, members, isStored: failure == nil)
+      try await exchange(status, members)
     } else {
       (lastTrigger, lastQuorum) = (nil, files.now)
     }
     if let failure { throw failure }
   }
 
-  private mutating func exchange(_ status: NodeStatus, _ members: Raft.Configuration, isStored: Bool) async throws {
+  private mutating func exchange(_ status: NodeStatus, _ members: Raft.Configuration) async throws {
     let (term, note, active) = (
       status.raft.role.term, status.retention.outgoingNote, status.raft.followers.filter(\.isActive)
     )
@@ -72,51 +72,37 @@ struct NoteExchanger {
     guard trigger != lastTrigger || nextRound <= files.now else { return }
     (lastTrigger, nextRound) = (trigger, files.now + Self.retryInterval)
     var answers = await ask(trigger.active, note, of: members.clusterID, status)
-    answers[status.peer] = NoteReceipt(
-      incarnation: status.peer.incarnation.hexadecimal, note: note, isStored: isStored)
+    answers[status.peer] = note
     let voters = members.voters.compactMap { answers[$0] }
     guard voters.count >= members.quorum else {
       guard status.knowsHold || files.now - lastQuorum < Self.quorumTimeout else { throw NoQuorum() }
       return
     }
     lastQuorum = files.now
-    let merged = trigger.active.compactMap { answers[$0] }.reduce(into: note) { $0.merge($1.note) }
+    let merged = trigger.active.compactMap { answers[$0] }.reduce(into: note) { $0.merge($1) }
     try await files.replica.eventLoop.submit { [replica = files.replica] in
       replica.adoptQuorumNote(merged, in: term)
     }.get()
-    if let hold = note.hold { files.replica.updateFiles { $0.retention.told = (hold, members.voters) } }
-    if let hold = note.hold, status.retention.shared?.hold != hold {
-      let informed = answers.filter { $0.value.isStored && $0.value.note.hold == hold }.keys
-      if members.voters.count(where: { informed.contains($0) }) >= members.quorum {
-        // A later leader must not have read the quorum before it had the hold.
-        guard try await files.replica.confirmedFileView()?.status.raft.role == status.raft.role else { return }
-        let uninformed = members.members.map(\.peer).filter { !informed.contains($0) }.map(\.id.name)
-        files.replica.updateFiles { $0.retention.shared = (hold, uninformed) }
-      }
-    }
     guard answers.count > active.count, status.retention.source != .notesUntilAdopted else { return }
     nextRound = files.now + TimeAmount(Self.idleInterval)
   }
 
   private func ask(
     _ peers: [Peer], _ note: RetentionNote, of cluster: String, _ status: NodeStatus
-  ) async -> [Peer: NoteReceipt] {
-    await withTaskGroup(of: (Peer, NoteReceipt?).self) { [members = files.members] tasks in
+  ) async -> [Peer: RetentionNote] {
+    await withTaskGroup(of: (Peer, RetentionNote?).self) { [members = files.members] tasks in
       for peer in peers {
         guard let address = status.rpcAddress(of: peer) else { continue }
         tasks.addTask {
           let incarnation = peer.incarnation.hexadecimal
           do {
-            // A release without notes has acknowledged none, which is all that a leader needs to know.
-            let answer =
-              try await members.exchange(note, of: cluster, with: address, timeout: Self.askTimeout)
-              ?? NoteReceipt(incarnation: incarnation, note: RetentionNote(), isStored: false)
+            let answer = try await members.exchange(note, of: cluster, with: address, timeout: Self.askTimeout)
             // Another incarnation of a node may answer at its address.
-            return (peer, answer.incarnation == incarnation ? answer : nil)
+            return (peer, answer.incarnation == incarnation ? answer.note : nil)
           } catch { return (peer, nil) }
         }
       }
-      var answers: [Peer: NoteReceipt] = [:]
+      var answers: [Peer: RetentionNote] = [:]
       for await (peer, answer) in tasks { answers[peer] = answer }
       return answers
     }

@@ -3,7 +3,6 @@ import CoreMetrics
 import LogFormat
 import Logging
 import NIOCore
-import Raft
 import ReplicaInterface
 import ReplicatedState
 
@@ -39,12 +38,6 @@ final class Housekeeper: Sendable {
 
   // MARK: Removing
 
-  /// The entries up to `index` are committed, and have moved the start of `log`.
-  func startMoved(to start: LogLedger.Start, committed index: LogIndex) {
-    guard !start.hasTopics else { return }
-    remove(before: start.offset, committed: index)
-  }
-
   /// Removes the segments that merged files have replaced. From any thread.
   func removeEntries(before end: LogIndex) {
     guard log.hasSegment(before: end) else { return }
@@ -58,36 +51,6 @@ final class Housekeeper: Sendable {
     storage.submit { (writer) throws(LogWriterError) in try writer.submitRemoval(before: offset, committed: committed) }
   }
 
-  // MARK: Retention
-
-  /// Looks at the log's segments, counts them, and in cluster version 1 has a leader propose what the policy does not keep.
-  func checkRetention(_ own: RetentionPolicy, of replica: Replica) {
-    let known = replica.ages
-    let ages = known ?? Ages(at: environment.time)
-    let lastTerm = replica.state.clocks.keeper.lastTerm
-    let policy = replica.state.clocks.members.safest(with: DeletionSettings(retention: own)).retention
-    // A log that is closed or has failed keeps what it has.
-    environment.runBlocking { [log] in try log.segments(ages: ages) }.assumeIsolated().whenSuccess { segments in
-      guard let first = segments.first else { return }
-      self.count(segments, from: first.start)
-      let status = replica.nodeStatus
-      // The ages cannot date entries with which another leader has replaced the tail meanwhile.
-      let isDated = known != nil && replica.state.clocks.keeper.lastTerm == lastTerm
-      replica.noteCommitted()
-      let views = replica.state.views
-      // With topics, merges remove what was agreed.
-      if !views.committed.hasTopics, !views.proposed.logStart.hasTopics {
-        self.removeRecords(before: views.proposed.start, upTo: views.end)
-      }
-      // The leader decides for all; with topics it does so as it merges. If this is not committed, the next check proposes it again.
-      guard isDated, status.mayDelete, views.proposed.clusterVersion == .log,
-        let rule = policy.rule(for: segments, ages: ages),
-        case let start = policy.start(of: segments, ages: ages).nextOffset, start > views.proposed.start
-      else { return }
-      replica.proposeRetention(of: views.proposed.start..<start, by: rule)
-    }
-  }
-
   /// Removes the segments with records of `log` that a committed entry has deleted, if they are still there.
   ///
   /// - Parameter end: The end of the entries that this node knows to be committed. Later ones stay.
@@ -98,6 +61,17 @@ final class Housekeeper: Sendable {
       first.start != first.end, first.start.nextOffset < limit
     else { return }
     remove(before: limit, committed: end.lastIndex)
+  }
+
+  // MARK: Counting
+
+  func countSegments() {
+    // A log that is closed or has failed keeps what it has.
+    environment.runBlocking { [log, time = environment.time] in
+      try log.segments(ages: Ages(at: time))
+    }.assumeIsolated().whenSuccess { segments in
+      if let first = segments.first { self.count(segments, from: first.start) }
+    }
   }
 
   private func count(_ segments: [SegmentSummary], from start: LogEnd) {
@@ -121,12 +95,4 @@ final class Housekeeper: Sendable {
 extension Replica {
   /// Whether this node is the one to say what retention removes. On `eventLoop`.
   var decidesRetention: Bool { state.isLeader && state.shutdown.isAccepting }
-
-  fileprivate func proposeRetention(of offsets: Range<Offset>, by rule: Deletion.Rule) {
-    guard decidesRetention else { return }
-    proposeTurn()
-    propose([.retention(from: offsets.upperBound, timestamp: environment.time)]) { error in
-      if error == nil { self.record([Deletion(.records(.log, offsets), by: rule)]) }
-    }
-  }
 }

@@ -53,9 +53,9 @@ extension Replica.Configuration {
   }
 
   func checkVersion(of state: DerivedState, in path: String) throws(RestoreError) {
-    guard state.clusterVersion > supportedVersion else { return }
+    guard state.clusterVersion > .newest else { return }
     throw RestoreError(
       description: "the log in \(path) has cluster version \(state.clusterVersion), and this release supports up to "
-        + "\(supportedVersion): run the release that wrote it")
+        + "\(ClusterVersion.newest): run the release that wrote it")
   }
 }

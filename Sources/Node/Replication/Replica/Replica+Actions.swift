@@ -161,10 +161,7 @@ extension Replica {
     let state = state
     state.proposals.committed(through: index)
     if state.proposals.hasRetriesOfEarlierTerms, state.core.hasCommittedInTerm { state.proposals.committedInTerm() }
-    if let start = state.views.commit(through: index) {
-      recordExtent()
-      housekeeper.startMoved(to: start, committed: index)
-    }
+    if state.views.commit(through: index) { recordExtent() }
   }
 }
 

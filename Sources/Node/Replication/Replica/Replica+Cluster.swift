@@ -36,7 +36,7 @@ extension Replica: ClusterControl {
     }
     status.settings = state.peers.settings
     status.clusterVersion = clusterVersion
-    status.supportedVersion = configuration.supportedVersion
+    status.supportedVersion = .newest
     status.reached = state.peers.transport?.reached ?? [:]
     status.untried = state.peers.transport?.untried ?? []
     return status
@@ -66,9 +66,7 @@ extension Replica: ClusterControl {
   private var remedyForLostSegments: String {
     let files = state.files
     guard state.isLeader else {
-      return lastKnownVersion.has(.topics)
-        ? "wait for the leader to merge them, which needs a voter that has them and no hold"
-        : "remove it from the cluster and replace it, if another voter has them"
+      return "wait for the leader to merge them, which needs a voter that has them and no hold"
     }
     let stop = "Retention and merges wait meanwhile"
     let otherwise =
@@ -132,42 +130,10 @@ extension Replica: ClusterControl {
   package func bootstrap(clusterID: String, completion: @escaping (Result<Void, ChangeRefusal>) -> Void) {
     if let noted = state.affiliation.notedID, noted != clusterID { return completion(.failure(.alreadyBootstrapped)) }
     let address = state.peers.address
-    // A log that has entries is older than clusters, and its release must be able to open it again.
-    let isNew = state.core.status.lastIndex == LogIndex(0) && configuration.initialClusterVersion > .log
-    guard isNew else { return ask(completion) { .bootstrap(clusterID: clusterID, address: address, $0) } }
     let founded = eventLoop.makePromise(of: Result<Void, ChangeRefusal>.self)
     ask(founded.succeed) { .bootstrap(clusterID: clusterID, address: address, $0) }
     // In the same turn, so that no member can be added and no record written before the version.
-    beginInitialVersion { founded.futureResult.assumeIsolated().whenSuccess(completion) }
-  }
-
-  /// Completes a bootstrap that a crash has interrupted between its two entries.
-  ///
-  /// - Parameter completion: runs once this node, the only voter, leads.
-  package func resumeBootstrap(completion: @escaping () -> Void) {
-    whenLed { [self] in
-      guard lastIndexAtStart == LogIndex(1), nodeStatus.configuration?.members.count == 1,
-        configuration.initialClusterVersion > .log
-      else { return completion() }
-      beginInitialVersion(completion)
-    }
-  }
-
-  private func beginInitialVersion(_ completion: @escaping () -> Void) {
-    // Otherwise the bootstrap was refused, and says so itself.
-    guard state.isLeader else { return completion() }
-    let version = configuration.initialClusterVersion
-    func finish(_ error: ProduceError?) {
-      if let error {
-        self.logger.warning(
-          "the new cluster could not begin its version",
-          metadata: ["version": "\(version)", "why": "\(error)", "what_to_do": "run 'logctl cluster upgrade'"])
-      }
-      completion()
-    }
-    propose([RecordBatch(clusterVersion: version)]) { error in
-      if let error { finish(error) } else { self.whenCommittedIsReadable(finish) }
-    }
+    beginVersion { founded.futureResult.assumeIsolated().whenSuccess(completion) }
   }
 
   func ask(_ completion: @escaping ReplicaState.ChangeCompletion, _ event: (RequestID) -> Event) {
@@ -246,8 +212,9 @@ extension Replica: ClusterControl {
     guard state.cluster.members?[peer] != nil else { return clusterID == nil ? .inNoCluster : .notMember }
     if state.readers.hasDiverged { return .diverged("\(Self.divergence): \(Self.divergenceRemedy)") }
     guard state.cluster.role.leader != nil else { return .noLeader }
+    if let oldVersion { return .oldVersion(oldVersion.refusal) }
     if state.disk.isStalled, !state.isLeader { return .diskStalled }
-    // Up to 0.5.0, full members deleted segments of `log` by themselves, and an upgrade must get past those members.
+    // Up to 0.5.0, full members deleted segments of `log` by themselves, and such a member must get ready after its upgrade.
     let lost = state.views.proposed.topics?.isUnused == true ? nil : lostSegments
     // A leader that lacks files hands over if it can; if nobody has them, clients must still get to the rest.
     if let lack = state.files.damage ?? lost ?? state.files.lack, !state.isLeader { return .lacksFiles(lack) }
@@ -255,7 +222,8 @@ extension Replica: ClusterControl {
     if state.files.completeness == .awaitsEntries, !state.isLeader { return .unconfirmed }
     if awaitsFirstFiles { return .lacksFiles("it has yet to fetch the merged files") }
     // Writers need the leader, whatever it can read.
-    return state.readers.reportedFreshness == .fresh || state.isLeader ? .ready : .unconfirmed
+    let isWritable = state.isLeader && lastKnownVersion >= .oldestServed
+    return state.readers.reportedFreshness == .fresh || isWritable ? .ready : .unconfirmed
   }
 
   // MARK: Waiting for a leader

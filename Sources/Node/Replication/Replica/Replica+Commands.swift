@@ -70,7 +70,7 @@ extension Replica {
     awaitCommitted { result in
       switch result {
       case .success: completion(nil)
-      case .failure(.noLeader), .failure(.behind), .failure(.notMember), .failure(.outdated):
+      case .failure(.noLeader), .failure(.behind), .failure(.notMember), .failure(.outdated), .failure(.oldVersion):
         completion(.leadershipLost)
       case .failure(.overloaded): completion(.overloaded(queuedBytes: 0))
       case .failure(.shuttingDown): completion(.shuttingDown)
@@ -95,7 +95,7 @@ extension Replica {
 
   /// Aborts transactions that have timed out, for consumers wait behind them.
   func expireTransactions() {
-    guard state.isLeader else { return }
+    guard state.isLeader, proposedVersion >= .oldestServed else { return }
     for name in state.views.proposed.transactions?.overdue(at: environment.time).sorted() ?? [] {
       logger.notice("aborting a transaction that timed out", metadata: ["transactional_id": "\(name)"])
       submit(.transaction(name, .expire)) { _ in }

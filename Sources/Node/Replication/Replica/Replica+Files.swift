@@ -67,7 +67,7 @@ extension Replica {
   /// The same, with all that was acknowledged before the call.
   func confirmedFileView() async throws -> FileView? {
     try await awaitQuorum { [self] (confirmed: EventLoopPromise<Void>) in
-      confirmEnd { confirmed.completeWith($0.mapError { $0 }) }
+      confirmCopy { confirmed.completeWith($0.mapError { $0 }) }
     }
     return try await fileView()
   }
@@ -175,8 +175,8 @@ extension Replica {
   func refusalForFiles(of change: MembershipChange) -> ChangeRefusal? {
     guard state.isLeader, let members = state.cluster.members else { return nil }
     switch change {
-    case .promote where isHoldUntold(members), .demote where isHoldUntold(members): return .changeInProgress
-    case .remove(let id) where members[id]?.role == .voter && isHoldUntold(members): return .changeInProgress
+    case .promote where hasHoldOutsideLog, .demote where hasHoldOutsideLog: return .changeInProgress
+    case .remove(let id) where members[id]?.role == .voter && hasHoldOutsideLog: return .changeInProgress
     case .promote(let id):
       guard let member = members[id], member.role == .learner else { return nil }
       // Only as a leader can it give back what the voters have lost, even if it has lost a part too.
@@ -192,12 +192,8 @@ extension Replica {
     }
   }
 
-  /// A hold that is not in the log needs Raft's rule too: a quorum of each set of voters gets it before the next set begins.
-  /// After two changes, a quorum could otherwise have no member that knows it.
-  private func isHoldUntold(_ members: Raft.Configuration) -> Bool {
-    guard retentionStatus.source != .table, let hold = state.files.retention.note.hold else { return false }
-    return state.files.retention.told.map { $0.hold != hold || $0.voters != members.voters } ?? true
-  }
+  /// Only a quorum of the present voters is sure to know such a hold, so they stay until the leader has committed it.
+  private var hasHoldOutsideLog: Bool { retentionStatus.source != .table && state.files.retention.note.hold != nil }
 }
 
 extension NodeStatus {

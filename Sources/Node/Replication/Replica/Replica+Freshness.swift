@@ -1,3 +1,4 @@
+import LogFormat
 import Logging
 import NIOCore
 import PlantedFaults
@@ -11,6 +12,7 @@ extension Replica {
     if PlantedNodeFault.endlessLease.isPlanted { return .fresh }
     if isRemoved { return .removed }
     if state.readers.hasDiverged { return .stale }
+    if lastKnownVersion < .oldestServed { return .starting }
     guard let limit = configuration.maximumStaleness else { return .fresh }
     let leased = state.readers.lease.freshness(at: environment.now, maximumStaleness: limit)
     // Nothing is committed without the only voter, even if its disk is too full for it to lead.
@@ -47,6 +49,7 @@ extension Replica {
 
   func noteConfirmation(asOf asked: NIODeadline) {
     state.readers.lease.confirm(asOf: asked)
+    noteConfirmedVersion()
     reportFreshness()
   }
 
@@ -57,7 +60,7 @@ extension Replica {
     if state.cluster.role.leader != nil,
       state.readers.lease.needsRenewal(at: environment.now, maximumStaleness: configuration.maximumStaleness)
     {
-      confirmEnd { _ in }
+      confirmCopy { _ in }
     }
     reportFreshness()
   }
@@ -74,7 +77,8 @@ extension Replica {
   /// Returns why this node serves no reads, and the remedy.
   var readRefusal: (why: String, remedy: String)? {
     switch state.readers.reportedFreshness {
-    case .starting, .fresh: nil
+    case .starting: oldVersion.map { ($0.obsolescence, ClusterVersion.remedyForObsolescence) }
+    case .fresh: nil
     case .removed:
       ("it was removed from the cluster", "stop it and erase its disk, or add it with 'logctl cluster add'")
     case .stale where state.readers.hasDiverged: (Self.divergence, Self.divergenceRemedy)

@@ -108,7 +108,7 @@ extension Replica {
   /// For a leader whose archive shows that it has started from a copy. Clients may have cached the IDs that the
   /// original gave out since.
   func skipSchemaIDs(in cluster: String) {
-    guard clusterVersion.has(.schemas), let table = proposed(SchemaTable.self) else { return }
+    guard let table = proposed(SchemaTable.self) else { return }
     submit(.table(table.fencing(at: environment.time, in: cluster))) { [logger] result in
       guard case .failure(let failure) = result else { return }
       logger.warning(

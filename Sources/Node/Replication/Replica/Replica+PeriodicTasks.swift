@@ -1,4 +1,4 @@
-package import CommitLog
+import CommitLog
 import LogFormat
 import Logging
 package import NIOCore
@@ -7,22 +7,22 @@ import ReplicaInterface
 import ReplicatedState
 
 extension Replica {
-  /// Starts the tasks that no event triggers: time-outs, reports and retention. Call on `eventLoop`, and cancel the result when the
+  /// Starts the tasks that no event triggers: time-outs and reports. Call on `eventLoop`, and cancel the result when the
   /// node stops.
   ///
-  /// - Parameter interval: between two checks of retention.
-  package func startPeriodicTasks(retention policy: RetentionPolicy, every interval: TimeAmount) -> [RepeatedTask] {
+  /// - Parameter interval: between two counts of the segments.
+  package func startPeriodicTasks(countingEvery interval: TimeAmount) -> [RepeatedTask] {
     [
       eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in self.performPeriodicTasks() },
       eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { _ in
-        self.housekeeper.checkRetention(policy, of: self)
+        self.housekeeper.countSegments()
       },
     ]
   }
 
   private func performPeriodicTasks() {
     guard !state.shutdown.isClosed else { return }
-    if clusterVersion.has(.learnerFeeds), !state.core.allowsFeeds { step(.allowFeeds) }
+    if clusterVersion >= .oldestServed, !state.core.allowsFeeds { step(.allowFeeds) }
     reviewClock()
     reviewReaders()
     reviewFollowerMode()
@@ -45,7 +45,8 @@ extension Replica {
     var status = state.core.status
     if state.files.space.shortage != nil { status.hasSpace = false }
     state.reports.progress.record(
-      status, applied: appliedIndex.rawValue, missing: state.readers.missing ?? 0, refusesReads: freshness.isLost)
+      status, applied: appliedIndex.rawValue, missing: state.readers.missing ?? 0,
+      refusesReads: freshness.isLost || oldVersion != nil)
   }
 
   /// On a leader, warns of each member that refuses entries, once for as long as it keeps refusing.

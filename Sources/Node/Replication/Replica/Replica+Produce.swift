@@ -38,6 +38,7 @@ extension Replica {
     let state = state
     guard state.shutdown.isAccepting else { return .shuttingDown }
     if !state.isLeader, let leader = state.leaderHint { return .notLeader(leader) }
+    if state.isLeader, proposedVersion < .oldestServed { return .oldVersion(proposedVersion) }
     if let refusal = state.disk.refusal { return .refused(refusal) }
     return state.isLeader ? nil : .notLeader(nil)
   }
@@ -133,7 +134,7 @@ extension Replica {
   /// - Parameter completion: gets nil once a quorum has confirmed that this node still leads in the present term.
   func confirmLeadership(_ completion: @escaping (ProduceError?) -> Void) {
     let term = termAsLeader
-    confirmEnd { result in
+    confirmCopy { result in
       if case .success = result, term != nil, self.termAsLeader == term { return completion(nil) }
       completion(self.refusalToProduce ?? .notReady)
     }

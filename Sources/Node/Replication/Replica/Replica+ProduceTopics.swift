@@ -37,10 +37,7 @@ extension Replica {
     _ writes: [TopicWrite], extraBytes: Int = 0, as priority: SpacePriority = .producer
   ) throws(ProduceError) -> Int {
     if let refusal = refusalToProduce { throw refusal }
-    guard let version = state.views.proposed.clusterVersion, let proposedTopics = state.views.proposed.topics else {
-      throw .notReady
-    }
-    guard version.has(.topics) else { throw .noTopics }
+    guard let proposedTopics = state.views.proposed.topics else { throw .notReady }
     if !writes.isEmpty, let refusal = refusalForMemory(as: priority) { throw refusal }
     var bytes = 0
     for write in writes {

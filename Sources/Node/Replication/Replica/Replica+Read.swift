@@ -27,9 +27,6 @@ extension Replica: ReplicatedLog {
   package var groups: GroupTable? { state.views.committed.groups }
   package var transactions: TransactionTable? { state.views.committed.transactions }
   package var producers: TopicProducers? { state.views.committed.producers }
-  package var clusterVersion: ClusterVersion { state.views.committed.clusterVersion ?? .log }
-
-  package var lastKnownVersion: ClusterVersion { state.views.committed.lastKnownVersion }
   package var limits: StateLimits { state.views.committed.limits }
 
   /// The last entry that can be read here.
@@ -101,7 +98,8 @@ extension Replica: ReplicatedLog {
       case nil: return again()
       case .noLeader?, .overloaded?, .outdated?: return retry(why)
       case .behind(_, let cause?)?: return eventLoop.makeFailedFuture(LogError.elsewhere(why: "\(why): \(cause)"))
-      case .behind?, .notMember?, .shuttingDown?: return eventLoop.makeFailedFuture(LogError.elsewhere(why: why))
+      case .behind?, .notMember?, .oldVersion?, .shuttingDown?:
+        return eventLoop.makeFailedFuture(LogError.elsewhere(why: why))
       }
     }
   }
@@ -269,7 +267,8 @@ extension Replica: ReplicatedLog {
     state.readers.cancel(waiter, in: partition)
   }
 
-  package func confirmEnd(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) {
+  /// As ``confirmEnd(completion:)``, at any cluster version.
+  func confirmCopy(completion: @escaping (Result<Void, EndUnconfirmed>) -> Void) {
     guard !state.shutdown.isClosed else { return completion(.failure(.shuttingDown)) }
     guard !isRemoved else { return completion(.failure(.notMember)) }
     let completion = { [self, asked = environment.now] (result: Result<Void, EndUnconfirmed>) in
@@ -311,6 +310,7 @@ extension Replica {
     // In this order, another thread that reads the new count also reads the new rights.
     if !areChangesOwn, visibleChange == .topics || changedTables.contains(AccessTable.entryKind) { noteLateChange() }
     if case .none = visibleChange { return }
+    if visibleChange == .topics { reviewVersion() }
     state.readers.topicsAdvanced(visibleChange)
     state.proposals.topicsAdvanced()
   }
@@ -355,7 +355,7 @@ extension Replica {
     reviewLease()
     let cause = state.disk.cause
     if state.readers.checkForStall(cause: state.disk.isStalled ? Self.stall : cause) { reportHealth() }
-    if !state.isLeader, state.cluster.role.leader != nil, state.readers.watchesLag { confirmEnd { _ in } }
+    if !state.isLeader, state.cluster.role.leader != nil, state.readers.watchesLag { confirmCopy { _ in } }
     state.readers.checkForLag(isLeader: state.isLeader, cause: cause)
     state.readers.timeOutConfirmedReads(cause: cause)
     state.readers.sendWaitersAwayIfStalled(leaderlessSince: state.cluster.leaderlessSince, cause: cause)

@@ -5,9 +5,9 @@ import Raft
 import ReplicaInterface
 import ReplicatedState
 
-/// Holds and erasure. Up to cluster version 3 they are in the members' notes, and from version 4 on in the ``RetentionTable``.
+/// Holds and erasure. They are in the ``RetentionTable``, which begins with what a quorum has in its notes.
 extension Replica {
-  /// The one answer to whether there is a hold, for every version.
+  /// The one answer to whether there is a hold.
   var retentionStatus: RetentionStatus {
     var status = state.files.retention
     status.outgoingNote = status.note
@@ -19,10 +19,7 @@ extension Replica {
     status.retentionOfOthers = safest.retention
     // Without a quorum's time nothing is deleted, and this node's only serves to show the hold.
     let time = quorumTime?.timestamp ?? environment.time
-    status.isHeld = adjusted(status.note.hold)?.isInForce(at: time) ?? false
-    if (state.views.proposed.clusterVersion ?? lastKnownVersion).has(.holdsInLog) {
-      addTable(to: &status, at: time)
-    }
+    addTable(to: &status, at: time)
     status.adjustedHold = adjusted(status.note.hold)
     if !state.isLeader { (status.diskProblem, status.archiveProblem) = (nil, nil) }
     return status
@@ -44,14 +41,12 @@ extension Replica {
     status.note.hold = newest.hold(withNoted: status.note.hold, in: clusterID)
     // A hold counts as soon as it is proposed, and its end only once that is committed.
     status.isHeld = [appliedHold, status.note.hold].contains { adjusted($0)?.isInForce(at: time) == true }
-    status.informedIn = nil
-    guard applied.cluster == clusterID else { return status.source = .notesUntilAdopted }
+    guard applied.cluster == clusterID else { return }
 
     status.source = .table
     status.note.erasedBefore = applied.erasedBefore
     status.erasedIndex = applied.erasedIndex
     status.requestedIndex = newest.requestedIndex
-    status.shared = nil
     guard state.isLeader, case let raft = state.core.status, raft.hasCommittedInTerm,
       committed(RetentionTable.self) != nil, proposed(RetentionTable.self) != nil
     else { return }
@@ -65,10 +60,6 @@ extension Replica {
   func changeHold(to new: RetentionHold.State, until: Int64) -> RetentionHold {
     let status = retentionStatus
     let hold = RetentionHold(new, until: until, term: state.core.status.role.term, after: status.note.hold)
-    guard status.source != .notes else {
-      state.files.retention.note.hold = hold
-      return hold
-    }
     // Retries must not use up the reserve of a full disk.
     if let current = status.note.hold, current.state == new, current.until == until { return current }
     changeTable(.setHold(hold))
@@ -84,32 +75,22 @@ extension Replica {
   /// As the leader of `term`, this node has read the notes of a quorum.
   func adoptQuorumNote(_ note: RetentionNote, in term: Term) {
     state.files.retention.note.merge(note)
-    state.files.retention.informedIn = term
     let status = nodeStatus
     if status.retention.source == .notesUntilAdopted, status.raft.role.term == term, let clusterID {
       let own = state.files.retention
       changeTable(
         .adopt(
           cluster: clusterID, term: term, hold: own.note.hold, erasedBefore: own.note.erasedBefore,
-          requestedIndex: own.requestedIndex > own.erasedIndex ? own.requestedIndex : LogIndex(0),
           clocks: state.clocks.keeper.history))
     }
   }
 
-  func requestErasure(before index: LogIndex) {
-    guard retentionStatus.source == .notes else { return changeTable(.requestErasure(before: index)) }
-    state.files.retention.requestedIndex = max(index, state.files.retention.requestedIndex)
-  }
+  func requestErasure(before index: LogIndex) { changeTable(.requestErasure(before: index)) }
 
   /// Records how far this leader's sweeps are. From any thread.
   func noteErasure(_ erasure: Erasure, problem: String?) {
     eventLoop.execute { [self] in
-      if retentionStatus.source == .notes {
-        state.files.retention.note.merge(RetentionNote(erasedBefore: erasure.erasedBefore))
-        state.files.retention.erasedIndex = max(state.files.retention.erasedIndex, erasure.erasedIndex)
-      } else {
-        changeTable(.finishErasure(before: erasure.erasedIndex, time: erasure.erasedBefore))
-      }
+      changeTable(.finishErasure(before: erasure.erasedIndex, time: erasure.erasedBefore))
       state.files.retention.erasureProgress = erasure.progress
       state.files.retention.erasureRemainder = erasure.remainder
       state.files.retention.diskProblem = problem

@@ -31,7 +31,7 @@ extension Replica {
     guard !state.observers.all.isEmpty, !state.observers.isConfirmed, !state.observers.isConfirming else { return }
     state.observers.isConfirming = true
     whenLed { [self] in
-      confirmEnd { [self] result in
+      confirmCopy { [self] result in
         state.observers.isConfirming = false
         guard case .success = result else { return }
         state.observers.isConfirmed = true

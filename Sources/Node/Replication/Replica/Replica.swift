@@ -27,8 +27,6 @@ package final class Replica: Sendable {
     package var raft: Raft.Settings
     /// The version of a cluster that this node begins with an empty log.
     package var initialClusterVersion: ClusterVersion
-    /// The newest version that this node advertises and accepts. Tests lower it to play an older release.
-    package var supportedVersion = ClusterVersion.newest
     package var offsetsRetention = DeletionSettings.defaultOffsetsRetention
     /// nil: the node serves what it has, however old that is.
     package var maximumStaleness: TimeAmount? = TimeAmount(Freshness.defaultMaximumStaleness)
@@ -216,8 +214,7 @@ extension Replica: PeerEvents {
   }
 
   private func canInstall(_ snapshot: Snapshot) -> Bool {
-    DerivedState(decodingForReplica: snapshot.state).map { $0.clusterVersion <= configuration.supportedVersion }
-      ?? false
+    DerivedState(decodingForReplica: snapshot.state).map { $0.clusterVersion <= .newest } ?? false
   }
 
   package func transmitting(to peer: Peer) {

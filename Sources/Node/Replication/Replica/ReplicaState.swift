@@ -104,6 +104,10 @@ extension ReplicaState {
     var members: Raft.Configuration?
     /// Since when no leader has been known.
     var leaderlessSince: NIODeadline?
+    /// Whether the log was below ``ClusterVersion/oldestServed`` when the topics last changed.
+    var awaitsVersion = true
+    /// Whether it was so even with all that the leader had.
+    var hasOldVersion = false
     /// Actions that wait for this node to lead or follow.
     var leaderWaiters: [() -> Void] = []
     /// Changes that the core was asked for.

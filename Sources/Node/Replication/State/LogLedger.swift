@@ -10,14 +10,6 @@ import ReplicatedState
 /// A value type without I/O. Only the log, which keeps a checkpoint in each segment, knows the state after a
 /// truncation; it is unknown here until the storage thread has truncated and reported it.
 struct LogLedger {
-  /// From where on the log is kept.
-  struct Start: Equatable {
-    /// Records of `log` before it are kept no longer.
-    var offset: Offset
-    /// Then segments hold more than `log`, and ``MergeWorker`` removes them.
-    var hasTopics = false
-  }
-
   /// It is no optional, because unwrapping would copy all its tables, several times for each batch.
   private var known: DerivedState
   /// False while a cut is under way.
@@ -27,9 +19,9 @@ struct LogLedger {
   /// The newest cut that is under way.
   private var awaited: WriteTicket?
   /// Not committed, as far as is known, in log order.
-  private var starts: Deque<(index: LogIndex, start: Start)> = []
-  /// Only committed entries move it. Where the segments begin says nothing: older records may be in merged files.
-  private(set) var logStart = Start(offset: Offset(0))
+  private var starts: Deque<(index: LogIndex, start: Offset)> = []
+  /// Records of `log` before it are kept no longer. Only committed entries move it. Where the segments begin says nothing: older records may be in merged files.
+  private(set) var start = Offset(0)
 
   /// This copies all tables. A request reads those that it needs, below.
   var state: DerivedState? { isKnown ? known : nil }
@@ -42,8 +34,6 @@ struct LogLedger {
   var mirrors: MirrorTable? { isKnown ? known.mirrors : nil }
   var sizes: TableSizes? { isKnown ? TableSizes(known) : nil }
   subscript<Table: ReplicatedTable>(table: Table.Type) -> Table? { isKnown ? known[table] : nil }
-  /// Records of `log` before it are kept no longer.
-  var start: Offset { logStart.offset }
 
   /// - Parameter state: of a log that ends at `end`.
   init(_ state: DerivedState, end: LogEnd) {
@@ -52,17 +42,16 @@ struct LogLedger {
   }
 
   private mutating func found(_ state: DerivedState, end: LogEnd) {
-    let hasTopics = state.clusterVersion.has(.topics)
-    guard state.retainedFrom > start || hasTopics else { return }
+    guard state.retainedFrom > start else { return }
     // Which entry said so is not known, but it is one of these.
     starts.removeAll { $0.index <= end.lastIndex }
-    starts.prepend((end.lastIndex, Start(state)))
+    starts.prepend((end.lastIndex, state.retainedFrom))
   }
 
   mutating func appended(_ batches: [RecordBatch]) {
     for batch in batches {
       if isKnown { known.apply(batch) } else { appendedMeanwhile.append(batch) }
-      if let start = Start(batch) { starts.append((batch.index, start)) }
+      if let start = batch.logStart { starts.append((batch.index, start)) }
     }
   }
 
@@ -92,7 +81,7 @@ struct LogLedger {
     appendedMeanwhile = []
     awaited = nil
     starts = []
-    logStart = Start(offset: max(start, state.retainedFrom), hasTopics: Start(state).hasTopics)
+    start = max(start, state.retainedFrom)
   }
 
   /// The disk refused batches; what is there will be known after the cut that follows.
@@ -103,33 +92,22 @@ struct LogLedger {
     awaited = nil
   }
 
-  /// - Returns: from where on the log is kept, if that has changed.
-  mutating func committed(through index: LogIndex) -> Start? {
-    let before = logStart
+  /// - Returns: whether ``start`` has moved.
+  mutating func committed(through index: LogIndex) -> Bool {
+    let before = start
     while let (_, next) = starts.first, starts[0].index <= index {
       starts.removeFirst()
-      logStart = Start(offset: max(start, next.offset), hasTopics: next.hasTopics || logStart.hasTopics)
+      start = max(start, next)
     }
-    return logStart != before ? logStart : nil
+    return start != before
   }
 }
 
-extension LogLedger.Start {
-  fileprivate init(_ state: DerivedState) {
-    self.init(offset: state.retainedFrom, hasTopics: state.clusterVersion.has(.topics))
-  }
-
-  /// nil for an entry that says nothing of it.
-  fileprivate init?(_ entry: RecordBatch) {
-    if entry.kind == .records { return nil }
-    if let offset = entry.retainedFrom {
-      self.init(offset: offset)
-    } else if case .moveStarts(let offset, _, _)? = entry.topicChange {
-      self.init(offset: offset, hasTopics: true)
-    } else if entry.clusterVersion != nil {
-      self.init(offset: Offset(0), hasTopics: true)
-    } else {
-      return nil
-    }
+extension RecordBatch {
+  /// The start of `log` from this entry on; nil if the entry says nothing of it.
+  fileprivate var logStart: Offset? {
+    if kind == .records { return nil }
+    if case .moveStarts(let offset, _, _)? = topicChange { return offset }
+    return retainedFrom
   }
 }

@@ -42,7 +42,6 @@ final class ReadableTopics {
   var clusterVersion: ClusterVersion? { isKnown ? known.clusterVersion : nil }
 
   /// By what was last known, which a node without a leader has, too.
-  var hasTopics: Bool { known.clusterVersion.has(.topics) }
   var lastKnownVersion: ClusterVersion { known.clusterVersion }
   func lastKnown<Table: ReplicatedTable>(_ table: Table.Type) -> Table { known[table] }
   var limits: StateLimits { known.limits }

@@ -79,8 +79,8 @@ final class StateViews {
 
   // MARK: Commits
 
-  /// - Returns: the new start of topic `log`, if these entries have moved it.
-  func commit(through index: LogIndex) -> LogLedger.Start? { proposed.committed(through: index) }
+  /// - Returns: whether these entries have moved the start of topic `log`.
+  func commit(through index: LogIndex) -> Bool { proposed.committed(through: index) }
 
   /// Moves ``end`` to the last entry that is both committed and flushed.
   func advance(committed: LogIndex, flushed: LogIndex) -> ReadableLog.Step {

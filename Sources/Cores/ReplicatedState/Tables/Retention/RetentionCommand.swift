@@ -4,10 +4,9 @@ package import LogFormat
 package enum RetentionCommand: TableCommand {
   package typealias Table = RetentionTable
 
-  /// Moves into the table what a leader has read in the notes of a quorum, and the erasure that it was asked for and has not finished.
+  /// Moves into the table what a leader has read in the notes of a quorum.
   case adopt(
-    cluster: String, term: Term, hold: RetentionHold?, erasedBefore: Timestamp?, requestedIndex: LogIndex,
-    clocks: ClockHistory? = nil)
+    cluster: String, term: Term, hold: RetentionHold?, erasedBefore: Timestamp?, clocks: ClockHistory? = nil)
   case setHold(RetentionHold)
   case requestErasure(before: LogIndex)
   case finishErasure(before: LogIndex, time: Timestamp)
@@ -20,12 +19,11 @@ package enum RetentionCommand: TableCommand {
   ) throws(NoRefusal) -> [RecordBatch] {
     var table = state.retention
     switch self {
-    case .adopt(let cluster, let term, let hold, let erasedBefore, let requestedIndex, let clocks):
+    case .adopt(let cluster, let term, let hold, let erasedBefore, let clocks):
       guard table.cluster != cluster else { return [] }
       table.hold = table.hold(withNoted: hold, in: cluster, clocks: clocks)
       table.cluster = cluster
       table.adoptedIn = term
-      table.requestErasure(before: requestedIndex)
       if let erasedBefore { table.noteErased(before: erasedBefore) }
     case .setHold(let hold): table.hold = hold
     case .requestErasure(let index): table.requestErasure(before: index)

@@ -18,16 +18,6 @@ package enum TopicChange: Hashable, Sendable {
   /// The table does not know where `log` and the entries end: who proposes this does.
   case moveStarts(log: Offset, index: LogIndex, partitions: [PartitionNumber: Offset])
 
-  /// The feature that a cluster needs to read the change, besides topics.
-  package var feature: Feature? {
-    switch self {
-    case .create(_, _, _, let settings): settings.feature
-    case .alter(_, _, let settings): settings?.feature
-    case .softDelete, .undelete: .undelete
-    case .delete, .moveStarts: nil
-    }
-  }
-
   /// A leader's decision on a requested change.
   package enum Verdict: Hashable, Sendable {
     /// Propose it.

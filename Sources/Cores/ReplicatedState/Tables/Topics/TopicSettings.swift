@@ -89,14 +89,6 @@ package struct TopicSettings: Hashable, Sendable {
 
   package static let segmentTimeName = "segment.ms"
 
-  var feature: Feature? {
-    if SchemaPolicy(self) != nil { return .schemas.part("topics that check schemas") }
-    if written[Self.followsQueuesName] != nil { return .queues.part(Self.followsQueuesName) }
-    // Releases without queues would keep the setting, but neither show nor accept it.
-    if written[Self.takesDeadLettersName] != nil { return .queues.part(Self.takesDeadLettersName) }
-    return !written.isEmpty || numbers.contains { $0.key.rawValue > Key.written.rawValue } ? .keptSettings : nil
-  }
-
   /// All of Kafka's settings with usual values take 1.3 KiB.
   package static let maximumWrittenBytes = 2048
 
