@@ -41,11 +41,9 @@ struct Harm {
         harms.append(Harm(name: "\(label) unreadable for a while", unreadableFile: file))
       }
     }
-    guard [.firstVersion, .log, .topics].contains(scene.contents) else { return harms }
+    guard [.log, .topics].contains(scene.contents) else { return harms }
     let stores = files.keys.filter { $0.hasSuffix(".store") }.sorted()
     harms.append(Harm(name: "two oldest stores removed", contents: taking(stores.prefix(2), from: [:])))
-    // Only later versions record what tells two uses of a term apart.
-    guard scene.contents != .firstVersion else { return harms }
     let older = scene.coldCopy.files
     let parts = [
       ("directory", taking(Set(files.keys).union(older.keys), from: older)),

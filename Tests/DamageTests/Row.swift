@@ -32,7 +32,7 @@ struct Row: Sendable {
     Row("vote", in: .log, .topics),
     Row("end", in: .log, .topics),
     Row("lock", in: .log),
-    Row("<index>.store", in: .firstVersion, .log, .topics, .merged),
+    Row("<index>.store", in: .log, .topics, .merged),
     Row("<index>.index", in: .log),
     Row("<index>.partitions", in: .topics),
     Row("*.times", in: .topics),

@@ -34,7 +34,6 @@ final class Run {
     var dice = Dice(seed: 1)
     var settings = NodeSettings(&dice)
     settings.nodes = site.directories.count
-    settings.versions = VersionPlan(site.version)
     settings.checksAccess = false
     settings.hasOddSettings = false
     settings.allowsWriteOnlyMode = false

@@ -28,8 +28,6 @@ struct Scene: Sendable {
   enum Contents: String, CaseIterable, Sendable {
     /// Several segments. The nodes were stopped; in the scenes with topics they were killed.
     case log = "only the topic log"
-    /// The same in a cluster that cannot merge.
-    case firstVersion = "cluster version 1"
     /// The same with the note of a truncation that has nothing left to cut off.
     case truncating = "during a truncation"
     /// Merged files and several segments.
@@ -63,8 +61,7 @@ struct Scene: Sendable {
     self.members = members
     self.contents = contents
     var empty = Site(
-      directories: Array(repeating: DataDirectory(), count: members.nodes), voters: members.voters,
-      version: contents == .firstVersion ? .log : .newest)
+      directories: Array(repeating: DataDirectory(), count: members.nodes), voters: members.voters)
     empty.hasStateFiles = contents.hasTopics
     if contents == .tiered { empty.store = SimulatedStore(seed: 1) }
     var moments: [Site] = []

@@ -23,7 +23,6 @@ struct Site: Sendable {
   var directories: [DataDirectory]
   /// The first nodes vote, and the others read.
   var voters: Int
-  var version: ClusterVersion
   /// Whether the tables count as large, so that they are in files of their own.
   var hasStateFiles = false
   /// nil: the cluster has no archive. A run works on a copy.

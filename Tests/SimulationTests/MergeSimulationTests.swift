@@ -12,7 +12,7 @@ import Testing
   @Test func `The runs meet every kind of fault and repair`() async throws {
     let events: Set = [
       "merges", "fetches", "snapshots", "restores", "replaced volumes", "damaged files", "losses of power",
-      "faults of the store", "repaired segments", "discarded tails", "repairs with a later start", "raised versions",
+      "faults of the store", "repaired segments", "discarded tails", "repairs with a later start",
     ]
     try await PinnedSeeds.shared.meet(events, in: "merge", from: UInt64(0)) {
       Set(try await MergeSimulation.run(seed: $0).keys)

@@ -50,7 +50,7 @@ struct LogWorkload {
     // A block has two sectors, so that a direct write can be torn within it.
     configuration.blockBytes = 1024
     generator = BatchGenerator(
-      largestValue: isLarge ? 3000 : 400, versions: VersionPlan(seed: seed, oldest: .log))
+      largestValue: isLarge ? 3000 : 400, versions: VersionPlan(seed: seed))
     model = LogModel(initialOffset: configuration.initialOffset)
     modelDuringAction = model
     disk = SimulatedDisk(seed: seed, transcript: transcript)

@@ -44,12 +44,10 @@ package final class MergeSimulation {
   var promised: [(time: Timestamp, folder: String)] = []
   /// In a quarter of the runs: a replica with a damaged segment keeps all other faults from happening.
   private let damagesSegments: Bool
-  private let versions: VersionPlan
 
   private init(seed: UInt64, transcript: Transcript?) {
     (random, store, self.transcript) = (SeededGenerator(seed: seed), SimulatedStore(seed: ~seed), transcript)
     damagesSegments = Dice.draws("damaged segments", percent: 25, seed: seed)
-    versions = VersionPlan(seed: seed, oldest: .topics)
     var pressureDice = Dice(seed: seed, stream: "pressure")
     // Merging must keep its promises, and come to an end, however little a merge has to gain.
     limits.pressure = [.ample, .low, .ample, .ample, .short][pressureDice.below(5)]
@@ -79,16 +77,11 @@ package final class MergeSimulation {
     (limits.retention.maximumAge, limits.maximumKeys) = (oneOf(nil, nil, .seconds(90)), oneOf(3, 1000))
     replicas = try (0..<3).map { try MergingReplica(name: "replica \($0)", seed: random.next()) }
     for _ in 0..<oneOf(0, 2, 12) { try writeLog() }
-    try commit([RecordBatch(clusterVersion: versions.initial)])
+    try commit([RecordBatch(clusterVersion: .newest)])
     for _ in 0..<3 { try createTopic() }
-    let steps = oneOf(40, 80, 160)
-    for step in 0..<steps {
+    for _ in 0..<oneOf(40, 80, 160) {
       // No entry may have the time of an earlier upload, or a restore to that time could end before or after it.
       now = now.advanced(by: .milliseconds(below(20) == 0 ? 30_000 : 1 + below(500)))
-      if versions.isRaised, step == steps / 2 {
-        note("raised versions")
-        try commit([RecordBatch(clusterVersion: versions.supported)])
-      }
       switch below(20) {
       case 0..<7: try write()
       case 7: try changeTopics()
