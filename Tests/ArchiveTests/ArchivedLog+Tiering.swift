@@ -15,7 +15,7 @@ extension ArchivedLog {
   /// the first merge.
   static func tiered() async throws -> ArchivedLog {
     let node = try ArchivedLog()
-    try node.commit(RecordBatch(clusterVersion: .version3))
+    try node.commit(RecordBatch(clusterVersion: .newest))
     for (number, name) in zip(UInt64(1)..., ["a", "b", "c"]) {
       let settings = TopicSettings(retentionMilliseconds: name == "c" ? 1 << 40 : TopicSettings.unlimited)
       let id = TopicID(high: 0, low: number)

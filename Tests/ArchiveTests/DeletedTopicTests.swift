@@ -6,9 +6,8 @@ import Testing
 
 @Suite struct DeletedTopicTests {
   /// Topic `b` has had one record in each of three merges, and is deleted.
-  private func makeLog(_ version: ClusterVersion) async throws -> ArchivedLog {
+  private func makeLog() async throws -> ArchivedLog {
     let node = try await ArchivedLog.tiered()
-    try node.commit(RecordBatch(clusterVersion: version))
     for _ in 0..<3 {
       try node.write(300, to: "a")
       try node.write(1, to: "b")
@@ -18,16 +17,15 @@ import Testing
     return node
   }
 
-  @Test(arguments: [ClusterVersion.version4, .version5])
-  func `From version 5, erasing a small topic writes no other topic again`(version: ClusterVersion) async throws {
-    let node = try await makeLog(version)
+  @Test func `Erasing a small topic writes no other topic again`() async throws {
+    let node = try await makeLog()
     try node.commit(.topicChange(.delete(id: TopicID(high: 0, low: 2)), timestamp: node.now))
-    #expect(try await node.tier(erases: true).isEmpty == (version == .version5))
+    #expect(try await node.tier(erases: true).isEmpty)
     #expect(try await RestoredLog(from: node.store).offsets(in: "a") == Array(0..<900))
   }
 
   @Test func `A shortage of disk space purges only the topic that is on the disk`() async throws {
-    let node = try await makeLog(.version4)
+    let node = try await makeLog()
     try node.write(1, to: "c")
     try node.commit(.topicChange(.softDelete(id: TopicID(high: 0, low: 3)), timestamp: node.now))
     var limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 4096)

@@ -29,7 +29,7 @@ import Testing
     }
     let (id, records) = (TopicID(high: 0, low: 1), 14 * segments)
     var settings = TopicSettings()
-    try commit([RecordBatch(clusterVersion: .topics)])
+    try commit([RecordBatch(clusterVersion: .newest)])
     try commit([.topicChange(.create(id: id, name: "t", partitions: 1, settings: settings), timestamp: Self.time)])
     try commit(
       (0..<records).map { number in

@@ -19,7 +19,7 @@ import Testing
   init() throws {
     directory = try TemporaryDirectory()
     log = try Log(directory: directory.path)
-    try append([RecordBatch(clusterVersion: .version3)])
+    try append([RecordBatch(clusterVersion: .newest)])
     let source = MirrorSource(mirror: "old", address: "", cluster: "", topic: Self.topic)
     let settings = TopicSettings(retentionMilliseconds: UInt64(7 * Self.day))
     try submit(.declare("t", partitions: 1, settings, source, unusedID: Self.topic))

@@ -16,7 +16,7 @@ struct HarmedDirectoryTests {
   /// Offsets 0 to 3 are merged, and 4 is in the only segment.
   init() throws {
     rig = try TieredLog(
-      [TopicSettings()], version: Feature.largeManifest.version, fileSystem: disk, hasStateFiles: true)
+      [TopicSettings()], version: .version5, fileSystem: disk, hasStateFiles: true)
     rig.storesFiles = false
     let offsets = [PartitionNumber(1): CommittedOffset(offset: 1)]
     try rig.append([.groupChanges(GroupChanges([("g", .offsets(offsets))]), timestamp: rig.now)])

@@ -18,7 +18,7 @@ struct MergeSalvageTests {
   init() throws {
     var compacted = TopicSettings()
     compacted.cleanup = .compact
-    rig = try TieredLog([TopicSettings(), TopicSettings(), compacted])
+    rig = try TieredLog([TopicSettings(), TopicSettings(), compacted], version: .version3)
     rig.storesFiles = false
     for number: UInt32 in [1, 2, 3, 1, 2, 3] { try rig.write(to: number) }
     try rig.seal()

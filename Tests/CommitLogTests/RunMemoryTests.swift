@@ -34,7 +34,7 @@ import Testing
   @Test func `When memory is tight, merges sort segments and join old runs, and then stop`() throws {
     let topics = UInt32(1)...20
     let rounds = UInt64(0)..<24
-    let tiered = try TieredLog(topics.map { _ in TopicSettings() }, version: .version5)
+    let tiered = try TieredLog(topics.map { _ in TopicSettings() })
     tiered.storesFiles = false
     tiered.limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 16 << 10)
     for _ in rounds {

@@ -10,7 +10,9 @@ import Testing
   private static let codecs: [TopicCodec] = [.gzip, .snappy, .lz4, .zstd]
   private static let first = PartitionNumber(1)
 
-  private func makeLog(_ topics: [TopicSettings], version: ClusterVersion, level: Int32? = nil) throws -> TieredLog {
+  private func makeLog(
+    _ topics: [TopicSettings], version: ClusterVersion = .newest, level: Int32? = nil
+  ) throws -> TieredLog {
     let log = try TieredLog(topics, version: version, compressionLevel: level)
     log.limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 1 << 20)
     log.storesFiles = false
@@ -18,7 +20,7 @@ import Testing
   }
 
   private func makeChangelog(
-    version: ClusterVersion, written: [String: String] = [:], level: Int32? = nil
+    version: ClusterVersion = .newest, written: [String: String] = [:], level: Int32? = nil
   ) throws -> TieredLog {
     var settings = TopicSettings()
     settings.cleanup = .compact
@@ -52,7 +54,7 @@ import Testing
 
   @Test(arguments: codecs)
   func `The rest of a compacted batch keeps its codec`(codec: TopicCodec) throws {
-    let log = try makeChangelog(version: .version6)
+    let log = try makeChangelog()
     let written = try writeFewUpdates(codec, to: log)
     try log.seal()
     let batches = try log.log.read(Self.first, from: Offset(0), maximumBytes: 1 << 20)
@@ -64,7 +66,7 @@ import Testing
 
   /// Runs a merge that enlarges ten batches by about 120 KiB, because level 0 of gzip does not compress.
   private func mergeWithGrowth(spareBytes: UInt64) throws -> (log: TieredLog, point: MergePoint, keeper: FileKeeper) {
-    let log = try makeChangelog(version: .version6, level: 0)
+    let log = try makeChangelog(level: 0)
     _ = try writeFewUpdates(.gzip, to: log)
     try log.append([.mergeChange(.endSegment, timestamp: log.now)])
     try log.append(log.plan().entries)
@@ -104,7 +106,7 @@ import Testing
   private func makeJobs(count: UInt64) throws -> (log: TieredLog, bytes: UInt64) {
     var settings = TopicSettings()
     settings.written = ["proglog.retention.follow.queues": "true"]
-    let log = try makeLog([settings], version: .version6)
+    let log = try makeLog([settings])
     log.limits.segmentBytes = 64 << 20
     var bytes: UInt64 = 0
     for start in stride(from: 0, to: count, by: 1000) {
@@ -151,51 +153,48 @@ import Testing
   }
 
   @Test(arguments: codecs)
-  func `Before version 6, a topic grows only for a deadline and into spare space`(codec: TopicCodec) throws {
+  func `A merge that began before version 6 stores the rest of a batch uncompressed, also after the raise`(
+    codec: TopicCodec
+  ) throws {
     let log = try makeChangelog(version: .version5)
-    let written = try writeFewUpdates(codec, to: log)
-    try log.append([.mergeChange(.endSegment, timestamp: log.now)])
-    #expect(try log.plan().postponedTopics == ["t1"])
-    try log.settle()
-    #expect(log.manifest.files.isEmpty)
-
-    log.now = log.now.advanced(by: .seconds(8 * 86_400))
-    log.limits.spareBytes = 2 * written
-    log.limits.erasure = Erasure.Target(index: log.log.flushedEnd.nextIndex, topics: log.log.derivedState.topics)
-    try log.settle()
-    let blocked = try log.plan()
-    #expect(log.manifest.files.isEmpty && blocked.unerasableTopics == ["t1"] && blocked.unerasedBytes > 0)
-
-    log.limits.spareBytes = 1 << 20
-    try log.settle()
-    #expect(try log.offsets(in: 1).count == 500 && log.plan().unerasedBytes == 0)
+    _ = try writeFewUpdates(codec, to: log)
+    try log.change(.moveStarts(log: Offset(0), index: LogIndex(1), partitions: [:]))
+    var job = MergeJob(
+      entries: LogIndex(1)..<log.log.flushedEnd.nextIndex, appendTimes: log.now...log.now,
+      compactions: [Self.first: .init(end: Offset(510), tombstoneEnd: Offset(0))], now: log.now, fileBytes: 1 << 20,
+      maximumKeys: 1000)
+    job.method = .uncompressedRemainders
+    try log.append([.mergeChange(.begin(job), timestamp: log.now), RecordBatch(clusterVersion: .newest)])
+    let keeper = FileKeeper(log.log)
+    _ = try keeper.keep(log.log.derivedState)
+    let point = try #require(log.manifest.pending)
+    try log.append([.mergeChange(.finish(point: point.index, #require(keeper.result(of: point))), timestamp: log.now)])
+    _ = try keeper.keep(log.log.derivedState)
+    #expect(try log.offsets(in: 1) == (0..<510).filter { $0 % 50 != 49 || $0 >= 500 })
+    #expect(try log.log.read(Self.first, from: Offset(0), maximumBytes: 1).first?.codec == TopicCodec.none)
   }
 
-  @Test func `Before version 6, a topic that waited is compacted once that frees space`() throws {
-    let log = try makeChangelog(version: .version5)
-    _ = try writeFewUpdates(.zstd, to: log)
-    try log.seal()
-    try write(Array(0..<500), .zstd, to: log)
-    try log.seal()
-    #expect(try log.offsets(in: 1) == Array(510..<1010))
-  }
-
-  @Test func `Before version 6, runs that would grow hold up no later ones`() throws {
-    let log = try makeChangelog(version: .version5)
-    var written: UInt64 = 0
-    for batch in 0..<100 { written += UInt64(try write(Array(batch * 50..<batch * 50 + 50), .zstd, to: log)) }
-    try log.seal()
-    log.limits.segmentBytes = written / 4
-    for _ in 0..<10 {
-      for _ in 0..<20 { try write((0..<100).map { $0 * 50 }, .zstd, to: log) }
-      try log.seal()
-    }
-    #expect(try log.plan().liveBytes < 2 * written)
+  @Test func `Segments that version 1 had deleted go after the raise, without a merge or free space`() throws {
+    let directory = try TemporaryDirectory()
+    let log = try Log(directory: directory.path, configuration: small)
+    while log.segmentCount < 4 { try log.write(log.next([String(repeating: "x", count: 200)])) }
+    let start = try log.view().segments[2].base
+    let now = Timestamp(milliseconds: 1_000_000)
+    try log.write(RecordBatch.retention(from: start.nextOffset, timestamp: now))
+    try log.write(RecordBatch(clusterVersion: .newest))
+    var limits = MergePlanner.Limits(retention: RetentionPolicy(), segmentBytes: 1 << 20)
+    limits.pressure = .short
+    limits.spaceBytes = 0
+    var survey = LogSurvey()
+    try survey.update(log, log.derivedState, end: log.flushedEnd, ages: Ages(at: now))
+    for entry in survey.plan(in: log, limits, now: now).entries { try log.write(entry) }
+    #expect(log.derivedState.manifest.pending == nil)
+    #expect(try FileKeeper(log).keep(log.derivedState) == .removeEntries(before: start.nextIndex))
   }
 
   @Test(arguments: [(["segment.ms": "100"], [2]), ([:], [0, 1, 2])] as [([String: String], [UInt64])])
   func `A short time for segments makes compaction visible`(written: [String: String], expected: [UInt64]) throws {
-    let log = try makeChangelog(version: .version5, written: written)
+    let log = try makeChangelog(written: written)
     for _ in 0..<3 { try log.write(to: 1) }
     log.now = log.now.advanced(by: .seconds(1))
     try log.settle()
@@ -203,7 +202,7 @@ import Testing
   }
 
   @Test func `A short time for segments is charged for its rolls and files, and can be suspended`() throws {
-    let log = try makeChangelog(version: .version6, written: ["segment.ms": "100"])
+    let log = try makeChangelog(written: ["segment.ms": "100"])
     try log.write(to: 1)
     log.now = log.now.advanced(by: .seconds(1))
     try log.settle()
@@ -223,7 +222,7 @@ import Testing
     var settings = TopicSettings()
     settings.cleanup = .compact
     settings.written = ["segment.ms": "100"]
-    let log = try makeLog([settings, TopicSettings()], version: .version5)
+    let log = try makeLog([settings, TopicSettings()])
     try log.write(to: 1)
     try log.write(to: 2, bytes: 33 << 20)
     #expect(try log.plan().entries.compactMap(\.mergeChange).isEmpty)
@@ -232,7 +231,7 @@ import Testing
   @Test func `The cluster's limit in bytes removes the oldest records, and none with less than the limit after it`()
     throws
   {
-    let log = try makeLog([TopicSettings(), TopicSettings()], version: .version5)
+    let log = try makeLog([TopicSettings(), TopicSettings()])
     // One merge makes one run of the slow topic, and a run in each file, of about 38 records, of the busy one.
     for _ in 0..<300 {
       try log.write(to: 1, bytes: 64 << 10)
@@ -253,7 +252,7 @@ import Testing
 
   @Test(arguments: [TopicCodec.none, .zstd])
   func `A merge removes the named jobs, and leaves the others in their transaction`(codec: TopicCodec) throws {
-    let log = try makeLog([TopicSettings()], version: .version6)
+    let log = try makeLog([TopicSettings()])
     for _ in 0..<3 { try write([0, 1, 2, 3], codec, to: log, isTransactional: true) }
     var marker = TopicBatch(
       TransactionMarker(producer: ProducerEpoch(id: 7, epoch: 0), commits: false), timestamp: log.now)

@@ -28,7 +28,7 @@ final class TieredLog {
 
   /// Topic and partition `n` have the settings at `n - 1`.
   init(
-    _ topics: [TopicSettings], version: ClusterVersion = .version3, fileSystem: any FileSystem = DiskFileSystem(),
+    _ topics: [TopicSettings], version: ClusterVersion = .newest, fileSystem: any FileSystem = DiskFileSystem(),
     hasStateFiles: Bool = false, compressionLevel: Int32? = nil
   ) throws {
     configuration.compressionLevel = compressionLevel
@@ -89,7 +89,13 @@ final class TieredLog {
 
   func plan() throws -> MergePlanner.Plan {
     _ = try surveyed()
-    return try survey.plan(with: FileKeeper(log), limits, now: now)
+    var plan = survey.plan(in: log, limits, now: now)
+    // An old directory has the merges of its own version.
+    if log.derivedState.clusterVersion < .version6, case .begin(var job)? = plan.entries.last?.mergeChange {
+      job.method = .uncompressedRemainders
+      plan.entries[plan.entries.count - 1] = .mergeChange(.begin(job), timestamp: now)
+    }
+    return plan
   }
 
   /// Does what a leader and its replica would, until nothing is left to do.

@@ -28,7 +28,7 @@ import Testing
     let create = TopicChange.create(
       id: TopicID(high: 1, low: 1), name: try TopicName("t"), partitions: 1, settings: TopicSettings())
     let entries =
-      [RecordBatch(clusterVersion: .topics), .topicChange(create, timestamp: Self.time)]
+      [RecordBatch(clusterVersion: .newest), .topicChange(create, timestamp: Self.time)]
       + changes.map { .mergeChange($0, timestamp: Self.time) }
     var state = DerivedState()
     for (index, entry) in zip(UInt64(1)..., entries) {
@@ -221,18 +221,16 @@ import Testing
   }
 
   @Test(
-    "a loss is acceptable only if no member has the entries, all can record it, and there is no hold",
+    "a loss is acceptable only if no member has the entries and there is no hold",
     arguments: [
-      ([5, 5, nil], true, false, .acceptable), ([5, 6, 5], true, false, .acceptable),
-      ([5, 5, 4], true, false, .copiesExist(on: ["c"])), ([5, 5, 5], false, false, .olderMembers(["b"])),
-      ([5, 5, 5], true, true, .held),
-    ] as [([UInt64?], Bool, Bool, LossReview.Outcome)])
-  func acceptance(starts: [UInt64?], isUpgraded: Bool, isHeld: Bool, expected: LossReview.Outcome) throws {
-    var observation = try observe(starts: starts)
-    if !isUpgraded { observation.reports[Self.peers[1]]?.firstOffset = nil }
+      ([5, 5, nil], false, .acceptable), ([5, 6, 5], false, .acceptable), ([5, 5, 4], false, .copiesExist(on: ["c"])),
+      ([5, 5, 5], true, .held),
+    ] as [([UInt64?], Bool, LossReview.Outcome)])
+  func acceptance(starts: [UInt64?], isHeld: Bool, expected: LossReview.Outcome) throws {
+    let observation = try observe(starts: starts)
     var plan = LossAcceptance(end: LogIndex(5))
     #expect(LossReview(observation, plan, isHeld: isHeld).outcome == .nothingLost)
-    plan.entries = [.retention(from: Offset(5), timestamp: Self.time)]
+    plan.entries = [.topicChange(.moveStarts(log: Offset(5), index: plan.end, partitions: [:]), timestamp: Self.time)]
     #expect(LossReview(observation, plan, isHeld: isHeld).outcome == expected)
   }
 

@@ -78,7 +78,7 @@ extension MergeSimulation {
     if isHindered { limits.spaceBytes = oneOf(.max, .max, .max, 1000, 0) }
     if isHindered, below(2) == 0, let archiver { limits.wantedFrom = archiver.wantedFrom }
     try survey.update(replicas[leader].log, model.state, end: replicas[leader].log.flushedEnd, ages: Ages(at: now))
-    let plan = try survey.plan(with: replicas[leader].keeper, limits, now: now)
+    let plan = survey.plan(in: replicas[leader].log, limits, now: now)
     let entries = plan.entries.map(plantingFaults)
     if let pause = plan.pause { try check(pause, limits) }
     for entry in entries { try model.checkStarts(of: entry, by: limits.retention, now: now) }

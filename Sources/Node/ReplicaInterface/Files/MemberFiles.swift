@@ -57,10 +57,10 @@ package struct MemberReport: Sendable {
   package var incarnation: String
   /// The time that the member's retention goes by.
   package var time: Timestamp
-  /// Its wall clock, with any leap that `time` leaves out. This and `deletion` are nil if its release does not say.
+  /// Its wall clock, with any leap that `time` leaves out. This and `deletion` are nil in the leader's own report.
   package var clock: Timestamp?
   package var deletion: DeletionSettings?
-  /// It is nil without a limit, or if its release does not say.
+  /// It is nil without a limit, and in the leader's own report.
   package var memoryLimitBytes: Int?
   package var freeBytes: UInt64
   package var diskBytes: UInt64
@@ -73,10 +73,10 @@ package struct MemberReport: Sendable {
   package var lackingFileCount = 0
   package var segmentCount = 0
   package var damagedSegmentCount = 0
-  /// The entries of its oldest segment; nil: its release does not say.
+  /// The entries of its oldest segment; nil: the report does not say.
   package var firstSegment: Range<LogIndex>?
-  /// The first offset of the topic `log` in that segment; nil: its release does not say.
-  package var firstOffset: Offset?
+  /// The first offset of the topic `log` in that segment.
+  package var firstOffset = Offset(0)
   /// Whether no other topic was created before that segment.
   package var precedesTopics = false
   /// A committed entry has deleted the records of `log` before this offset.
@@ -84,14 +84,9 @@ package struct MemberReport: Sendable {
   /// A human-readable description of its current work.
   package var activity = ""
 
-  /// Unless the member ``tellsFront``, its offset counts as 0: up to 0.5.0, members deleted records of `log` by themselves.
   package var front: LogFront? {
-    firstSegment.map {
-      LogFront(index: $0.lowerBound, offset: firstOffset ?? Offset(0), precedesTopics: precedesTopics)
-    }
+    firstSegment.map { LogFront(index: $0.lowerBound, offset: firstOffset, precedesTopics: precedesTopics) }
   }
-
-  package var tellsFront: Bool { firstOffset != nil }
 
   package init(incarnation: String, time: Timestamp, freeBytes: UInt64, diskBytes: UInt64) {
     (self.incarnation, self.time, self.freeBytes, self.diskBytes) = (incarnation, time, freeBytes, diskBytes)

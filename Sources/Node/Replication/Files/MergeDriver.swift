@@ -21,7 +21,6 @@ struct MergeDriver {
 
   private let files: NodeFiles
   private var leader: MergeLeader
-  private var rate: MergeRate
   private var committedAtLastRound: (term: Term, index: LogIndex)?
   private var reportedTopics: Set<String> = []
   private let liveBytes = Gauge(label: "proglog_log_live_bytes")
@@ -29,7 +28,6 @@ struct MergeDriver {
 
   init(files: NodeFiles) {
     self.files = files
-    rate = MergeRate(fixed: files.settings.rate)
     var settings = MergeLeader.Settings(
       retention: files.retention, interval: files.retentionInterval, segmentBytes: files.segmentBytes,
       erasure: files.settings.erasure, tiering: files.tierPolicy)
@@ -39,21 +37,19 @@ struct MergeDriver {
 
   mutating func advanceMerges() async throws {
     defer { reportWaitingTopics() }
-    guard let first = try await files.replica.fileView(), first.leads else {
+    // No round runs before the raise, so the first one after it is due at once.
+    guard let first = try await files.replica.fileView(), first.leads,
+      first.committed.state.clusterVersion >= .oldestServed
+    else {
       guard leader.stepDown() else { return }
       return files.replica.updateFiles { ($0.retention.requestedIndex, $0.retention.diskProblem) = (LogIndex(0), nil) }
     }
     let trigger = trigger(in: first)
-    guard leader.needsRound(trigger, at: files.now), var view = try await files.replica.confirmedFileView(), view.leads,
+    guard leader.needsRound(trigger, at: files.now), let view = try await files.replica.confirmedFileView(), view.leads,
       let members = view.status.configuration
     else { return }
     leader.beginRound(trigger, at: files.now)
     let reports = try await files.reportsOfActiveMembers(in: view)
-    if !view.hasTopics {
-      // In cluster version 1, retention goes on beside this round, and a member may have carried it out already.
-      guard let later = try await files.replica.confirmedFileView(), later.leads, !later.hasTopics else { return }
-      view.committed = later.committed
-    }
     let free =
       members.voters.compactMap { reports[$0]?.freeBytes }.sorted(by: >).dropFirst(members.quorum - 1).first ?? 0
     let observation = observe(view, members, reports)
@@ -152,14 +148,11 @@ struct MergeDriver {
 
   private mutating func plan(_ request: MergeLeader.PlanRequest, _ view: Replica.FileView) async throws {
     var (survey, plan): (LogSurvey, MergePlanner.Plan)
-    rate.observe(appendedBytes: files.log.appendedBytes, at: files.now)
     do {
-      (survey, plan) = try await files.runBlocking { [files, rate] in
+      (survey, plan) = try await files.runBlocking { [files] in
         var survey = request.survey
         try survey.update(files.log, view.committed.state, end: view.committed.end, ages: request.ages)
-        var pace = MergePace(files, bytesPerSecond: rate.bytesPerSecond, required: rate.keepingUpBytesPerSecond)
-        defer { pace.end() }
-        let plan = try survey.plan(with: files.keeper, request.limits, now: request.time) { try pace.read($0) }
+        let plan = survey.plan(in: files.log, request.limits, now: request.time)
         return (survey, plan)
       }
     } catch {
@@ -167,14 +160,6 @@ struct MergeDriver {
       throw error
     }
     liveBytes.record(plan.liveBytes)
-    if let why = plan.failedTrial?.why {
-      files.logger.warning("leaving out a merge, because its trial has failed", metadata: ["why": "\(why)"])
-    }
-    if !plan.postponedTopics.isEmpty {
-      files.logger.info(
-        "compaction waits, because it would enlarge compressed topics in this cluster version",
-        metadata: ["topics": "\(plan.postponedTopics.prefix(Self.namedTopics).joined(separator: ", "))"])
-    }
     files.replica.noteFileBytes(survey.memoryBytes)
     if !request.limits.isHeld, let target = request.limits.erasure {
       if plan.entries.isEmpty { try await readStoredJobs(into: &survey) }

@@ -189,10 +189,6 @@ package struct MergeLeader: Sendable {
     {
       return estimate + [.handOver(to: other.peer)]
     }
-    guard state.clusterVersion.has(.topics) else {
-      if !isUnsettled { nextRound = now + TimeAmount(settings.interval) }
-      return estimate
-    }
 
     guard let retention = observation.retention, let ages = retention.ages else { return estimate }
     let time = ages.now
@@ -202,7 +198,7 @@ package struct MergeLeader: Sendable {
       ages: ages)
     if let point = state.manifest.pending {
       // It may have begun just before the hold, or in the cluster that this one was restored from.
-      let isForbidden = retention.isHeld && !(state.tiering(by: settings.tiering) != nil && point.job.onlyMovesSegments)
+      let isForbidden = retention.isHeld && !(settings.tiering != nil && point.job.onlyMovesSegments)
       let verdict =
         isForbidden || state.pendingMergeLosesJobs
         ? [.conclude(.abandon)] : judge(point, by: voters.map(\.files), observation, time: time, at: now)
@@ -225,9 +221,6 @@ package struct MergeLeader: Sendable {
     _ plan: MergePlanner.Plan, _ survey: LogSurvey, for request: PlanRequest, at now: NIODeadline
   ) -> [Action] {
     self.survey = survey
-    if let job = plan.failedTrial?.job {
-      failures.note(job, stored: request.observation.committed.state.manifest.stored, at: now)
-    }
     plansRepair = request.limits.lostBefore.rawValue > 0
     plannedSpareBytes = request.limits.spareBytes
     // A topic still counts while it is tried again.
@@ -317,7 +310,7 @@ package struct MergeLeader: Sendable {
     }
     if space.canHoldSegments, let first = observation.wantedFrom.min() { limits.wantedFrom = first }
     (limits.isHeld, limits.erasure) = (observation.retention?.isHeld == true, erasure?.target)
-    limits.tiering = observation.committed.state.tiering(by: settings.tiering)
+    limits.tiering = settings.tiering
     limits.savesMemory = observation.needsFewerRuns
     limits.lostBefore = observation.repairableBefore
     if limits.tiering != nil { limits.archivedBefore = observation.archivedBefore }
@@ -339,9 +332,7 @@ package struct MergeLeader: Sendable {
     if plan.entries.contains(where: { if case .delete? = $0.topicChange { true } else { false } }) { pause = .zero }
     // A survey has only the oldest stored runs, and knows what new starts free of them only afterwards.
     let movesStoredStarts = !plan.entries.isEmpty && !request.observation.committed.state.manifest.stored.isEmpty
-    if isHeldBack || movesStoredStarts || !plan.postponedTopics.isEmpty || request.isUnsettled
-      || (isSweeping && !request.limits.isHeld)
-    {
+    if isHeldBack || movesStoredStarts || request.isUnsettled || (isSweeping && !request.limits.isHeld) {
       pause = min(pause, Duration(Self.busyInterval))
     } else if !isSweeping, let next = erasure?.nextStart {
       pause = min(pause, .microseconds(next.microseconds) - .microseconds(request.time.microseconds))
@@ -373,9 +364,6 @@ extension FileReport {
 }
 
 extension DerivedState {
-  /// nil: there is no policy, or the cluster's version has no stored files.
-  fileprivate func tiering(by policy: TierPolicy?) -> TierPolicy? { clusterVersion.has(.tiering) ? policy : nil }
-
   /// Otherwise whole segments leave the disk, which needs little free space.
-  func needsMerges(with policy: TierPolicy?) -> Bool { !topics.isUnused || tiering(by: policy) != nil }
+  func needsMerges(with policy: TierPolicy?) -> Bool { !topics.isUnused || policy != nil }
 }

@@ -39,14 +39,10 @@ extension NodeFiles {
 
 extension LossReview {
   init(_ observation: MergeLeader.Observation, _ plan: LossAcceptance, isHeld: Bool) {
-    // A quorum of older members would finish the merge without its runs for the lost offsets.
-    let older = observation.reports.filter { !$0.value.tellsFront }.keys.map(\.id.name).sorted()
     if plan.entries.isEmpty {
       self.init(.nothingLost)
     } else if !observation.holders.isEmpty {
       self.init(.copiesExist(on: observation.holders.map(\.id.name)))
-    } else if !older.isEmpty {
-      self.init(.olderMembers(older))
     } else {
       self.init(isHeld ? .held : .acceptable)
     }

@@ -59,7 +59,6 @@ struct ObjectRepairer {
     var suspects: [(file: MergedFile, position: UInt64?)] =
       archiver.unlistedFiles(of: view.committed.state.manifest, in: folder).map { ($0, nil) }
     for (_, address) in view.status.sources {
-      // A member of an earlier release has no findings.
       let answer = try? await files.read(.findings, from: address, timeout: Self.askTimeout)
       guard let faults = answer.flatMap(ObjectFindings.init(decoding:))?.faults else { continue }
       suspects += faults.keys.inMergeOrder.map { ($0, faults[$0]?.position) }

@@ -26,7 +26,7 @@ struct TierUploader {
 
   mutating func storeFiles() async throws {
     while archiver.hasPieces, let view = try await files.replica.fileView(), view.leads,
-      view.committed.state.clusterVersion.has(.tiering)
+      view.committed.state.clusterVersion >= .oldestServed
     {
       let (state, folder) = (view.committed.state, archiver.remoteFolder(at: url))
       let wanted = try await localFiles(in: state) + borrowedFiles(of: state.manifest, beside: folder)

@@ -14,7 +14,7 @@ package struct DiskSpace: Hashable, Sendable {
   /// One merge writes up to four segments' worth, and producers fill another before the leader looks again.
   private static let requiredSegments: UInt64 = 5
   /// While nothing needs merging, a quorum only has to take the leader's last records and the entry that deletes. With a
-  /// third of a segment, cluster version 1 still reaches its limit in bytes on a disk that has only two segments more.
+  /// third of a segment, a disk that has only two segments more than the limit in bytes still reaches that limit.
   private static let requiredShareOfSegment: UInt64 = 3
   /// However small the segments are, a merge needs ``overheadBytes``.
   private static let leastRequiredBytes: UInt64 = 8 << 20

@@ -40,7 +40,7 @@ package final class FileKeeper: Sendable {
     var indexed: LogIndex?
   }
 
-  let log: Log
+  private let log: Log
   private let state = Mutex(State())
   private let keys = Mutex(KeyCache())
 
@@ -109,21 +109,6 @@ package final class FileKeeper: Sendable {
         == log.merged.checksumOfRecords(in: own.filter { !files.contains($0) })
     else { throw LogError.elsewhere(why: "its own result of merge \(point.index) has other records") }
     state.withLock { $0.report.outcome = .made(files) }
-  }
-
-  /// Tries a merge that is only planned, without writing it.
-  ///
-  /// - Parameter end: the first entry that `planned` lacks.
-  func measure(
-    _ job: MergeJob, _ planned: DerivedState, before end: LogIndex, _ pace: @escaping (Int) throws -> Void
-  ) throws -> Expansion {
-    // The cache of keys must take the real merge for a later one.
-    let point = MergePoint(job, at: LogIndex(end.rawValue - 1), planned.topics)
-    var merger = Merger(point, files: planned.manifest.files, stored: planned.manifest.stored, in: log, pace: pace)
-    do { return try withKeys { try merger.measure(keys: &$0) } } catch {
-      log.noteDamage(error)
-      throw error
-    }
   }
 
   /// The files of the ``rewrite`` are in this folder.

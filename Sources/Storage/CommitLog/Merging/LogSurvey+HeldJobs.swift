@@ -14,7 +14,7 @@ package struct HeldJobs: Sendable {
   package var bytes: UInt64
   /// The topic's unlimited age keeps all of them, whatever ``first`` is.
   package var isKeptForever: Bool
-  /// In a compacted topic, or before cluster version 6, finished jobs wait for the first kept record. This is the oldest of them.
+  /// In a compacted topic, finished jobs wait for the first kept record. This is the oldest of them.
   package var oldestWaiting: Waiting?
 
   package struct Waiting: Sendable {
@@ -39,7 +39,7 @@ extension LogSurvey {
     for (number, history) in PartitionHistories(self) {
       guard let retention = retentions[number], let all = queues[number] else { continue }
       let first = retention.firstKept
-      let hasGaps = state.clusterVersion.has(.gapsForFinishedJobs) && !history.settings.needsKeys
+      let hasGaps = !history.settings.needsKeys
       // The history of a mirror's topic has an unlimited age too, but only until the promotion.
       let isKeptForever = state.topics.topic(of: number)?.settings.keepsFinishedJobsForever == true
       let going = hasGaps ? retention.removable : OffsetSet(Offset(0)..<first.offset)

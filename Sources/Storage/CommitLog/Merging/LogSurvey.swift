@@ -77,7 +77,6 @@ package struct LogSurvey: Sendable {
   /// The runs in object storage that the caller has to read for that, and those of them where it has failed.
   package internal(set) var unreadRuns: [UnreadRun] = []
   var unreadableRuns: Set<RunID> = []
-  var postponements: [PartitionNumber: [Postponement]] = [:]
   /// No `segment.ms` counts as shorter, in milliseconds, so that it ends at most one segment in each round.
   /// nil: the setting has no effect.
   var leastSegmentTime: UInt64? = 0
@@ -153,7 +152,7 @@ package struct LogSurvey: Sendable {
             isStored: committed.manifest.stored[file] != nil)
         }
     }
-    startsBySize = committed.clusterVersion.has(.retentionBySizeOfBatches) ? findStartsBySize(in: log) : [:]
+    startsBySize = findStartsBySize(in: log)
   }
 }
 

@@ -47,10 +47,6 @@ extension Log {
     if let first = gaps.first(where: { $0.partition == .log }), state.retainedFrom < first.offsets.lowerBound {
       plan.readable = state.topics.named([(.log, state.retainedFrom..<first.offsets.lowerBound)]).first
     }
-    guard state.clusterVersion.has(.topics) else {
-      plan.entries = [.retention(from: logStart, timestamp: now)]
-      return plan
-    }
     if state.manifest.pending != nil { plan.entries.append(.mergeChange(.abandon, timestamp: now)) }
     plan.entries.append(.topicChange(.moveStarts(log: logStart, index: plan.end, partitions: [:]), timestamp: now))
     guard !ofTopics.isEmpty else { return plan }

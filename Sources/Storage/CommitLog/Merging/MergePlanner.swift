@@ -63,10 +63,6 @@ package struct MergePlanner {
     package var unerasedBytes: UInt64 = 0
     /// The topics that the erasure cannot compact or read for now, if nothing else is left to do.
     package var unerasableTopics: [String] = []
-    /// The topics of which this plan has found that compaction would enlarge them.
-    package var postponedTopics: [String] = []
-    /// A merge that is left out, because its trial has failed.
-    package var failedTrial: (job: MergeJob, why: String)?
     /// Set by the caller once the erasure has nothing left to replace.
     package var remainders: [Erasure.Remainder] = []
     package var liveBytes: UInt64 = 0
@@ -74,8 +70,6 @@ package struct MergePlanner {
     package var waitingTopics: Set<String> = []
     /// The bytes that the entries make each member write for the sake of `segment.ms`, apart from new records.
     package var hurriedBytes: UInt64 = 0
-    /// The partitions that must be compacted, whatever it costs.
-    var dueCompactions: Set<PartitionNumber> = []
   }
 
   /// A time in which planning again would find nothing to do, unless the log changes.
@@ -167,7 +161,6 @@ package struct MergePlanner {
   private var placement: [PartitionNumber: (stored: UInt64, local: UInt64)] = [:]
   private var marks: [PartitionNumber: CleanMark] = [:]
   private var compactions: [PartitionNumber: MergeJob.Compaction] = [:]
-  private var dueCompactions: Set<PartitionNumber> = []
   /// The compactions that wait although they are due, and those of them that an erasure needs.
   private var hasBlockedCompaction = false
   private var unerasable: [PartitionNumber: UInt64] = [:]
@@ -240,7 +233,7 @@ package struct MergePlanner {
       entries: entries, deletions: deletions, pause: entries.isEmpty && !waitsForSpace && !waitsForCalm ? pause : nil,
       unerasedBytes: next.unerasedBytes,
       unerasableTopics: entries.isEmpty ? topics.names(of: unerasable.keys).map(\.topic.rawValue) : [],
-      hurriedBytes: hurriedBytes(merging: job?.files ?? []), dueCompactions: next.dueCompactions)
+      hurriedBytes: hurriedBytes(merging: job?.files ?? []))
   }
 
   private func hurriedBytes(merging inputs: [MergedFile]) -> UInt64 {
@@ -321,19 +314,13 @@ package struct MergePlanner {
     let needs = history.runs.map {
       history.need(of: $0.run, in: $0.source, for: compaction, erasedBefore: erasedBefore, now: now)
     }
-    let isDue = needs.contains { $0.isOverdue || $0.needsErasing }
-    let waiting =
-      limits.skipped.contains(.compaction(number))
-      ? OffsetSet(Offset(0)..<Offset(.max))
-      : survey.postponements[number, default: []]
-        .filter { $0.holds(for: history, before: compaction.end, isDue: isDue, limits) }.offsets
+    let isSkipped = limits.skipped.contains(.compaction(number))
     compactions[number] = compaction
-    if isDue { dueCompactions.insert(number) }
     for ((run, source), need) in zip(history.runs, needs) {
       let isGrowing = grows(run)
       if isGrowing { tallies[source]?.growing.insert(number) }
       if isGrowing, need.isWorthwhile || need.isOverdue || need.needsErasing { waitingPartitions.insert(number) }
-      guard !isGrowing, waiting.isEmpty || !waiting.contains(run.offsets) else {
+      guard !isGrowing, !isSkipped else {
         hasBlockedCompaction = hasBlockedCompaction || need.isOverdue || need.needsErasing
         if need.needsErasing { unerasable[number, default: 0] += run.bytes }
         continue
@@ -574,7 +561,7 @@ package struct MergePlanner {
       entries: topics.neededFrom..<topics.neededFrom, appendTimes: now...now, now: now,
       fileBytes: limits.tiering?.fileBytes ?? min(budget, Self.segmentsAtOnce * limits.segmentBytes),
       maximumKeys: limits.maximumKeys)
-    job.method = MergeJob.Method(survey.state.clusterVersion)
+    job.method = .keptCodecs
     return job
   }
 

@@ -81,31 +81,6 @@ struct Merger {
     return try writer.files.finish()
   }
 
-  /// Finds out how much compaction would enlarge the partitions that have compressed batches. It writes nothing.
-  mutating func measure(keys: inout KeyCache) throws -> Expansion {
-    keys.begin(point, files: catalog.files)
-    var expansion = Expansion()
-    for (retentionClass, inputs) in try liveInputs() {
-      let number = inputs[0].run.partition
-      expansion.inputBytes = inputs.reduce(expansion.inputBytes) { $0 + $1.bytes }
-      guard point.job.compactions[number] != nil else { continue }
-      expansion.offsets[number] = OffsetSet(inputs.map(\.run.offsets))
-      var before: UInt64 = 0
-      var isCompressed = false
-      for input in inputs {
-        try forEachBatch(of: input, within: input.run.offsets) { merged in
-          before += UInt64(merged.buffer.readableBytes)
-          if case .topic(let batch) = merged.contents, batch.codec != .none { isCompressed = true }
-        }
-      }
-      guard isCompressed else { continue }
-      var after = ByteCounter()
-      try copy(inputs, in: retentionClass, keys: &keys, to: &after)
-      if after.bytes > before { expansion.growth[number] = after.bytes - before }
-    }
-    return expansion
-  }
-
   /// Returns the runs of each partition that has any after its start, in the order of the files.
   ///
   /// They are unpacked for one partition at a time, because an input takes ten times the memory of its row.
@@ -133,7 +108,7 @@ struct Merger {
 
   /// - Parameter inputs: all runs of one partition.
   private func copy(
-    _ inputs: [Input], in retentionClass: RetentionClass, keys: inout KeyCache, to writer: inout some RunWriter
+    _ inputs: [Input], in retentionClass: RetentionClass, keys: inout KeyCache, to writer: inout BoundedWriter
   ) throws {
     guard let number = inputs.first?.run.partition, let dirtyStart = inputs.map(\.run.cleanedThrough).min() else {
       return
@@ -155,7 +130,7 @@ struct Merger {
 
   /// A run that compaction gets only part of the way through becomes two.
   private func copy(
-    _ input: Input, _ compactor: Compactor?, in retentionClass: RetentionClass, to writer: inout some RunWriter
+    _ input: Input, _ compactor: Compactor?, in retentionClass: RetentionClass, to writer: inout BoundedWriter
   ) throws {
     var rest: Run? = input.run
     if let compactor, input.run.isClean || compactor.end > input.run.offsets.lowerBound {
@@ -314,13 +289,7 @@ struct Merger {
   }
 }
 
-/// Takes the result of a merge. ``MergedFileWriter`` explains the methods.
-private protocol RunWriter {
-  mutating func begin(_ run: Run, in retentionClass: RetentionClass) throws(LogError)
-  mutating func add(_ batch: MergedBatch, tombstone: Offset?) throws
-}
-
-private struct BoundedWriter: RunWriter {
+private struct BoundedWriter {
   var files: MergedFileWriter
   var growth: MergeGrowth
 
@@ -332,11 +301,4 @@ private struct BoundedWriter: RunWriter {
     try growth.write(batch.buffer.readableBytes)
     try files.add(batch, tombstone: tombstone)
   }
-}
-
-private struct ByteCounter: RunWriter {
-  var bytes: UInt64 = 0
-
-  func begin(_: Run, in _: RetentionClass) {}
-  mutating func add(_ batch: MergedBatch, tombstone _: Offset?) { bytes += UInt64(batch.buffer.readableBytes) }
 }

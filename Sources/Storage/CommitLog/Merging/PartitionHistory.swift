@@ -50,12 +50,6 @@ struct PartitionHistory {
 
   var bytes: UInt64 { bytesBefore[runs.count] }
 
-  /// The size of the runs that end between the two offsets.
-  func bytes(from start: Offset, before end: Offset) -> UInt64 {
-    let first = runs.sortedIndex { $0.run.offsets.upperBound <= start }
-    return bytesBefore[max(first, runs.sortedIndex { $0.run.offsets.upperBound <= end })] - bytesBefore[first]
-  }
-
   /// Takes what is new of the run: the first segment may still have what is in merged files.
   mutating func append(_ run: Run, in source: Source, datedBy ages: Ages, isSound: Bool, isStored: Bool = false) {
     let end = runs.last?.run.offsets.upperBound ?? start
