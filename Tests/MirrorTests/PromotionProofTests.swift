@@ -71,24 +71,19 @@ import Testing
     #expect(try await world.link().groups().groups.map(\.lag) == [2])
     #expect(
       try await promote().hasPrefix("group billing: it has committed offset 1 of orders-0 here, and 3 at the source"))
-    await world.perform {
-      $0.shareGroups = ["workers"]
-      $0.offsets = [:]
-    }
-    #expect(try await promote().hasPrefix("group workers is a share group"))
   }
 
   @Test func `A share group's start is copied first, and a refusal or a start of its own stops it`() async throws {
     await add("idle", id: 2)
     await world.perform { [orders] in
       ($0.shareGroups, $0.shareStarts) = (["workers"], [orders: 2, KafkaPartition("idle", 0): -1])
-      ($0.queueStarts, $0.queueRefusals) = ([], ["workers": "no space"])
+      $0.queueRefusals = ["workers": "no space"]
     }
     #expect(try await promote().hasPrefix("group workers: this cluster refuses its start: no space"))
     await world.perform { $0.queueRefusals = [:] }
     try await world.link().copyOffsets()
     await world.perform { [orders] in
-      $0.queueStarts?[0].isCommittedHere = true
+      $0.queueStarts[0].isCommittedHere = true
       $0.shareStarts[orders] = 9
     }
     #expect(try await promote().hasPrefix("group workers: it has its own start at offset 2 of orders-0 here, and 9"))
@@ -99,13 +94,6 @@ import Testing
     let view = await world.view(withOffsets: true)
     #expect(view.queueStarts?.map(\.offset) == [Offset(3)] && view.offsets.isEmpty)
     #expect(try await world.link().groups().queueChanges.isEmpty)
-  }
-
-  @Test func `A cluster without queues says which share groups stay behind`() async throws {
-    await world.perform { ($0.shareGroups, $0.shareGroupsHaveMembers) = (["workers"], false) }
-    let note = "share groups are not copied (workers)"
-    #expect(try await world.link().check(readBytes: 0).groupNotes.first?.hasPrefix(note) == true)
-    #expect(try await promote().contains("note: \(note)"))
   }
 
   @Test func `A promoted topic that is deleted does not come back, not even after its purge and a restart`()
@@ -294,13 +282,14 @@ import Testing
     await add("left", id: 4)
     await world.perform { [orders] in
       ($0.offsets, $0.shareGroups) = (["billing": [orders: 9, KafkaPartition("left", 0): 1]], ["workers"])
+      $0.shareStarts = [orders: 2]
     }
     let link = world.link(topics: .pattern("orders|packed|wide"))
     let check = try await link.check(readBytes: .max)
     let expected = [
       "packed: partition 0: the record at offset 1 has 5001 bytes", "wide: partition 0: the batch at offset 2 has",
-      "group workers is a share group", "group billing also reads left",
-      "group billing stands beyond the end of orders-0",
+      "group billing also reads left", "group billing stands beyond the end of orders-0",
+      "group workers is a share group",
     ]
     let found = check.problems(withFreeBytes: .max) + check.groupNotes
     #expect(found.count == expected.count && zip(found, expected).allSatisfy { $0.hasPrefix($1) }, "\(found)")

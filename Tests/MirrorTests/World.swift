@@ -27,9 +27,8 @@ actor World: KafkaReader, MirrorTarget {
   var offsets: [String: [KafkaPartition: Int64]] = [:]
   var shareGroups: [String] = []
   var shareStarts: [KafkaPartition: Int64] = [:]
-  var shareGroupsHaveMembers = true
-  /// The starts in the target; nil: its version has no queues.
-  var queueStarts: [MirroredOffset]?
+  /// The starts in the target.
+  var queueStarts: [MirroredOffset] = []
   var queueRefusals: [String: String] = [:]
   var sourceACLs: [ACL] = []
   var sourceQuotas: [KafkaQuota] = []
@@ -51,7 +50,7 @@ actor World: KafkaReader, MirrorTarget {
     self.fault = fault
     dice = SeededGenerator(seed: seed)
     state.apply(
-      RecordBatch(clusterVersion: .version3).stamped(
+      RecordBatch(clusterVersion: .newest).stamped(
         index: LogIndex(1), term: Term(1), baseOffset: Offset(0), appendTime: clock.now))
     index = LogIndex(1)
   }
@@ -136,7 +135,7 @@ actor World: KafkaReader, MirrorTarget {
 
   func groups() -> [KafkaGroup] {
     offsets.keys.sorted().map { KafkaGroup(id: $0, hasMembers: false) }
-      + shareGroups.map { KafkaGroup(id: $0, hasMembers: shareGroupsHaveMembers, isShareGroup: true) }
+      + shareGroups.map { KafkaGroup(id: $0, hasMembers: true, isShareGroup: true) }
   }
 
   func committedOffsets(
@@ -172,7 +171,7 @@ actor World: KafkaReader, MirrorTarget {
   /// A leader that fails has committed some of the entries.
   func submit(_ command: Command) throws {
     let context = Command.Context(
-      state: state, committedVersion: .version3, refusal: nil, unproposedEntries: [], hasUnproposedRecords: false,
+      state: state, committedVersion: .newest, refusal: nil, unproposedEntries: [], hasUnproposedRecords: false,
       time: clock.now, maximumEntryBytes: maximumEntryBytes)
     let entries: [RecordBatch]
     do { entries = try command.plan(in: context, status: { fatalError("no command here needs it") }()).entries } catch {
@@ -250,8 +249,8 @@ actor World: KafkaReader, MirrorTarget {
   func copy(queueStarts starts: [MirroredOffset]) throws -> [String: String] {
     for var start in starts where queueRefusals[start.group] == nil {
       start.offset = try state.mirrors.position(of: start, from: "old", in: state.topics).offset
-      queueStarts?.removeAll { $0.group == start.group && $0.partition == start.partition }
-      queueStarts?.append(start)
+      queueStarts.removeAll { $0.group == start.group && $0.partition == start.partition }
+      queueStarts.append(start)
     }
     return queueRefusals
   }

@@ -50,8 +50,8 @@ struct MirrorStatusCommand: AsyncParsableCommand {
   }
 
   private func compare(_ link: MirrorLink, _ target: MirrorConnection) async throws {
-    let (status, sync) = (try await link.status(), try await link.groups())
-    let groups = sync.groups
+    let status = try await link.status()
+    let groups = try await link.groups().groups
     let rows =
       status.partitions.map {
         Row(
@@ -60,7 +60,6 @@ struct MirrorStatusCommand: AsyncParsableCommand {
           problem: $0.problem)
       } + groups.map { Row(group: $0.name, state: Self.state(of: $0), lag: $0.lag, problem: $0.problem ?? $0.conflict) }
     try self.format.print(rows, Self.text(status, groups))
-    for note in sync.uncopied.notes { Terminal.complain(note) }
     var problems = status.problems + groups.compactMap { group in group.conflict.map { "group \(group.name): \($0)" } }
     if status.partitions.contains(where: { !$0.isPromoted }) {
       let answer = try await target.describe()

@@ -95,13 +95,11 @@ package struct Copier: Sendable {
     while true {
       let began = ContinuousClock.now
       try await rights.sync().forEach(say)
-      let groups = try await copyOffsets()
-      let otherProblems = await groups.problems + rights.problems
+      let groupProblems = try await copyOffsets()
+      let otherProblems = await groupProblems + rights.problems
       if last.map({ .now - $0.time >= Self.reportInterval }) ?? true {
         known = try await survey(otherProblems, after: known)
-        let (report, lines) = (
-          known.report, known.problems + groups.notes + known.deletedTopics.map(Self.note(onDeleted:))
-        )
+        let (report, lines) = (known.report, known.problems + known.deletedTopics.map(Self.note(onDeleted:)))
         for line in lines where !told.contains(line) { link.options.note(line) }
         told = Set(lines)
         var progress = Progress(report: report, copiedBytes: link.progress.bytes, bytesPerSecond: 0)
@@ -119,17 +117,16 @@ package struct Copier: Sendable {
     }
   }
 
-  /// - Returns: the problems that need a person, and notes on what is left out. Records are copied in spite of them.
-  private func copyOffsets() async throws -> (problems: [String], notes: [String]) {
+  /// - Returns: the problems that need a person. Records are copied in spite of them.
+  private func copyOffsets() async throws -> [String] {
     do {
       let sync = try await link.copyOffsets()
-      let problems = sync.groups.compactMap { group in
+      return sync.groups.compactMap { group in
         (group.isProblemLasting ? group.problem : group.conflict).map { "group \(group.name): \($0)" }
       }
-      return (problems, sync.uncopied.notes)
     } catch {
       try Task.checkCancellation()
-      return (error.mayPass ? [] : ["the groups' offsets are not copied: \(error)"], [])
+      return error.mayPass ? [] : ["the groups' offsets are not copied: \(error)"]
     }
   }
 

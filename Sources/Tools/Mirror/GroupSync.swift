@@ -37,11 +37,9 @@ package struct GroupSync: Sendable {
   private(set) var changes: [MirroredOffset] = []
   /// The same for the starts of its queues.
   private(set) var queueChanges: [MirroredOffset] = []
-  package let uncopied: UncopiedShareGroups
 
   /// - Parameter topics: those of the view that are still the source's.
   init(_ listed: [KafkaGroup], _ answers: Answers, topics: [MirrorView.Topic], _ view: MirrorView) {
-    uncopied = UncopiedShareGroups(listed, view)
     let topics = Dictionary(topics.map { ($0.name, $0) }) { $1 }
     let (offsets, starts) = (Self.byGroup(view.offsets), Self.byGroup(view.queueStarts ?? []))
     for listing in listed.sorted(by: { $0.id < $1.id }) {
@@ -130,12 +128,12 @@ extension MirrorLink {
   private static let startsPerRequest = 10_000
 
   /// The selected groups of the source, and their offsets there.
-  func sourceGroups(for view: MirrorView) async throws -> (listed: [KafkaGroup], offsets: GroupSync.Answers) {
+  func sourceGroups() async throws -> (listed: [KafkaGroup], offsets: GroupSync.Answers) {
     let listed = options.groups.select(try await source.groups(), by: \.id)
     let names = listed.filter { !$0.isShareGroup }.map(\.id)
     var answers = names.isEmpty ? [:] : try await source.committedOffsets(of: names)
     let shareGroups = listed.filter(\.isShareGroup).map(\.id)
-    guard view.queueStarts != nil, !shareGroups.isEmpty else { return (listed, answers) }
+    guard !shareGroups.isEmpty else { return (listed, answers) }
     do { answers.merge(try await source.startOffsets(ofShareGroups: shareGroups)) { $1 } } catch let error
       as KafkaClientError
     {
@@ -148,7 +146,7 @@ extension MirrorLink {
   package func groups() async throws -> GroupSync { try await groups(beside: target.view(withOffsets: true)) }
 
   private func groups(beside view: MirrorView) async throws -> GroupSync {
-    let (listed, answers) = try await sourceGroups(for: view)
+    let (listed, answers) = try await sourceGroups()
     // Afterwards, so that no offset of a topic that was created again is taken for one of the old topic.
     let pairs = try pairs(in: try await source.cluster(), view)
     return GroupSync(

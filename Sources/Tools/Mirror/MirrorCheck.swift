@@ -94,12 +94,10 @@ extension MirrorLink {
 
   private func checkGroups(of partitions: [KafkaPartition], _ view: MirrorView, _ check: inout MirrorCheck) async throws
   {
-    let (listed, answers) = try await sourceGroups(for: view)
+    let (listed, answers) = try await sourceGroups()
     // Afterwards, so that no group that keeps up seems to be beyond them.
     let ends = partitions.isEmpty ? [:] : try await source.offsets(.end, of: partitions)
     let copied = Set(partitions.map(\.topic) + view.topics.map(\.name))
-    let uncopied = UncopiedShareGroups(listed, view)
-    (check.groupProblems, check.groupNotes) = (uncopied.problems, uncopied.problems.isEmpty ? uncopied.notes : [])
     let shareGroups = Set(listed.filter(\.isShareGroup).map(\.id))
     for (name, answer) in answers.sorted(by: { $0.key < $1.key }) {
       switch answer {

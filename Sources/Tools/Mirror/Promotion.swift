@@ -58,7 +58,7 @@ struct Promotion {
           + "committed yet, stop them; if a queue here has its name, delete that; or leave it out with --groups"
       }
     }
-    return sync.uncopied.problems.first
+    return nil
   }
 
   /// All that was proved, a line each.
@@ -173,9 +173,7 @@ extension Copier {
       switch try await link.compareRights(for: Array(names)) {
       case .unproved(let reason): return .waiting(reason)
       case .proved(let rights):
-        show(
-          promotion.proof(status, sync.groups, rights: rights, pattern: link.options.topics.pattern)
-            + sync.uncopied.notes.map { "note: \($0)" })
+        show(promotion.proof(status, sync.groups, rights: rights, pattern: link.options.topics.pattern))
       }
       try await link.target.promote(ends: ends, offsets: sync.changes)
       return .promoted(topics: ends.count, sync.groups)

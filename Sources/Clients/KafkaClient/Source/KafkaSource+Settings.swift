@@ -38,7 +38,7 @@ extension KafkaSource {
 
   package func acls() async throws -> [KafkaACL] {
     try await askAnyBroker { connection in
-      // A ProgLog of cluster version 2 does not know the request.
+      // A source that does not know the request has no ACLs, and its topics can still be promoted.
       guard (try? connection.version(of: .describeACLs)) != nil else { return [] }
       var request = DescribeACLsRequest()
       (request.filter.resourceType, request.filter.patternType) = (Self.anyValue, Self.anyValue)
