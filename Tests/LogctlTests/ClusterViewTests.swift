@@ -35,6 +35,7 @@ struct ClusterViewTests {
     report.configurationIndex = 17
     report.isConfigurationCommitted = true
     report.tls = NodeTLSReport()
+    report.clusterVersion = 6
     change(&report)
     return report
   }
@@ -66,6 +67,8 @@ struct ClusterViewTests {
            log-1  voter    follower   3     1041    1041  0     log-1:8400
            log-2  learner  no answer  -     -       -     1112  log-2:8400
 
+        version 6
+
         ! the newest change of the members, entry 17, is not committed yet
         ! log-2 does not answer here: cannot reach log-2:8400: connection refused: is logd running there?
         ! log-2 does not answer the leader
@@ -93,17 +96,14 @@ struct ClusterViewTests {
     #expect(view.json.warnings?.count == 1 && view.problems.isEmpty)
   }
 
-  @Test("the cluster's version is shown when there is something to say")
-  func version() throws {
-    func view(_ version: UInt32) throws -> ClusterView {
-      ClusterView([
-        try answer(
-          report("a", [member("a", isLeader: true)], state: .leader, leader: "a") { $0.clusterVersion = version })
+  @Test("a version below 6 is a problem, and names the step to take", arguments: [1, 5] as [UInt32])
+  func oldVersion(version: UInt32) throws {
+    let leader = report("a", [member("a", isLeader: true)], state: .leader, leader: "a") { $0.clusterVersion = version }
+    #expect(
+      ClusterView([try answer(leader)]).problems == [
+        "the cluster has version \(version), and this release serves clients only from version 6 on: "
+          + "run 'logctl cluster upgrade'"
       ])
-    }
-    #expect(try view(2).text == view(1).text + "\nversion 2\n")
-    #expect(String(decoding: try JSONText.line(view(2).json), as: UTF8.self).contains("\"cluster_version\":2"))
-    #expect(!String(decoding: try JSONText.line(view(1).json), as: UTF8.self).contains("version"))
   }
 
   @Test("a member that refuses entries is named with what it says itself, or with what it may be")
@@ -144,7 +144,7 @@ struct ClusterViewTests {
     #expect(view.isWorking)
   }
 
-  @Test("a cluster where all is well is a table and nothing else")
+  @Test("a cluster where all is well is a table, its version and nothing else")
   func healthy() throws {
     let view = ClusterView([
       try answer(report("a", [member("a", isLeader: true)], state: .leader, leader: "a", lastIndex: 7))
@@ -154,10 +154,13 @@ struct ClusterViewTests {
            NAME  ROLE   STATE   TERM  COMMIT  LAST  LAG  ADDRESS
         *  a     voter  leader  3     7       7     0    a:8400
 
+        version 6
+
         """)
     #expect(
       String(decoding: try JSONText.line(view.json), as: UTF8.self)
-        == #"{"cluster_id":"alpha","leader":"a","members":[{"address":"a:8400","commit_index":7,"incarnation":"1","#
+        == #"{"cluster_id":"alpha","cluster_version":6,"leader":"a","#
+        + #""members":[{"address":"a:8400","commit_index":7,"incarnation":"1","#
         + #""lag":0,"last_index":7,"last_term":0,"leader":true,"name":"a","role":"voter","state":"leader","term":3}],"problems":[],"#
         + #""term":3,"working":true}"# + "\n")
   }

@@ -42,10 +42,4 @@ import Testing
     #expect(error?.mismatches == [.init(topic: "orders", partition: 1, expected: 7, actual: 9)])
     #expect(calls == 1)
   }
-
-  @Test func `A server of an earlier release is named as such`() async throws {
-    let (result, _) = try await self.append(after: RPCStatus(.unimplemented, "unknown method"))
-    let error = #expect(throws: ProgLogError.self) { try result.get() }
-    #expect(error?.description.contains("a release without conditional appends") == true)
-  }
 }

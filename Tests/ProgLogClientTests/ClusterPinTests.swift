@@ -3,17 +3,14 @@ import Testing
 
 @testable import ProgLogClient
 
-/// The fake servers have their cluster's ID only in their status, and refuse no call, as those of release 0.4.0.
+/// The fake servers refuse no call, so these tests depend on the client's own check.
 @Suite(.timeLimit(.minutes(2))) struct ClusterPinTests {
-  @Test(arguments: [
-    (ClusterIdentity(id: "x", members: ["c"]), true), (ClusterIdentity(id: "y", members: ["a", "b"]), false),
-    (ClusterIdentity(members: ["b", "c"]), true), (ClusterIdentity(members: ["c"]), false), (ClusterIdentity(), true),
-  ])
-  func `IDs tell clusters apart, or else the members do`(found: ClusterIdentity, isAdmitted: Bool) throws {
+  @Test(arguments: [("x", true), ("y", false), (nil, true)] as [(String?, Bool)])
+  func `The first node that knows its members sets the pin`(found: String?, isAdmitted: Bool) throws {
     let pin = ClusterPin()
-    try pin.admit(ClusterIdentity(members: ["a"]))
-    try pin.admit(ClusterIdentity(id: "x", members: ["a", "b"]))
-    #expect(((try? pin.admit(found)) != nil) == isAdmitted)
+    try pin.admit("w", hasMembers: false)
+    try pin.admit("x", hasMembers: true)
+    #expect(((try? pin.admit(found, hasMembers: true)) != nil) == isAdmitted)
     #expect(pin.id == "x")
   }
 
@@ -43,7 +40,7 @@ import Testing
     }
   }
 
-  @Test func `No call reaches an old node of another cluster`() async throws {
+  @Test func `No call reaches a node of another cluster`() async throws {
     let wanted = FakeLog()
     let other = FakeLog()
     wanted.update { $0.clusterID = "wanted" }

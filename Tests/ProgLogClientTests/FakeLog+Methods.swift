@@ -27,7 +27,7 @@ extension FakeLog {
         answer.offset = min(max(found, range.lowerBound), range.upperBound)
         return answer
       },
-      self.unary("GetServers", node) { (_: Log_V1_GetServersRequest) in self.servers },
+      self.namingCluster(self.unary("GetServers", node) { (_: Log_V1_GetServersRequest) in self.servers }),
       self.failing(
         "ProduceStream", node,
         RPCMethod(Self.path("ProduceStream")) { call in
@@ -58,6 +58,17 @@ extension FakeLog {
         return call.isEnded
       }
       return remote.makeHandler(call)
+    }
+  }
+
+  private func namingCluster(_ method: RPCMethod) -> RPCMethod {
+    RPCMethod(method.path) { call in
+      if let id = self.state.clusterID.nonEmpty {
+        var metadata = RPCMetadata()
+        try? metadata.add(id, for: Destination.clusterKey)
+        call.sendInitialMetadata(metadata)
+      }
+      return method.makeHandler(call)
     }
   }
 

@@ -66,7 +66,7 @@ final class FakeLog: Sendable {
     var producers: [UInt64: FakeProducer] = [:]
     /// Batches that came again under the same number.
     var duplicates = 0
-    /// Whether its release has topics.
+    /// Whether it knows the methods of topics.
     var hasTopics = true
     var topics: [String: FakeTopic] = [:]
     /// The version that each node supports; 0 is a release that says nothing. Others support version 2.

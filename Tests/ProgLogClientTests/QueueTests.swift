@@ -56,11 +56,4 @@ extension FakeLog {
       }
     }
   }
-
-  @Test func `A server of an earlier release is named as such`() async throws {
-    try await FakeLog().serve { client in
-      let error = await #expect(throws: ProgLogError.self) { try await client.receive(from: "jobs") }
-      #expect(error?.description.contains("its release has no queues") == true)
-    }
-  }
 }

@@ -50,7 +50,7 @@ struct TopicAdminTests {
     }
   }
 
-  @Test("a release without topics is told in words")
+  @Test("a server that lacks a method is named as an older release")
   func oldRelease() async throws {
     let log = FakeLog()
     log.update { $0.hasTopics = false }
@@ -58,7 +58,7 @@ struct TopicAdminTests {
       let error = await #expect(throws: AdminError.self) {
         try await self.leader(of: log, from: 0)({ try await $0.createTopic("b", at: $1) })
       }
-      #expect(error?.description.contains("its release has no topics yet") == true)
+      #expect(error?.description.hasSuffix(": it runs an older release, so upgrade all servers") == true)
     }
   }
 

@@ -198,17 +198,7 @@ struct TopicProducerTests {
     }
   }
 
-  @Test("a member of a group is told when the servers' release has no such members")
-  func releaseWithoutMembers() async throws {
-    try await FakeLog(["x"]).serve { client in
-      let error = await #expect(throws: ProgLogError.self) {
-        try await client.withConsumer(group: "g", topics: ["a"]) { for try await _ in $0 {} }
-      }
-      #expect(error?.description.hasSuffix("only Kafka's clients can join a group: upgrade all servers") == true)
-    }
-  }
-
-  @Test("a release without topics is told in words, whatever is asked of it")
+  @Test("a server that lacks a method is named as an older release, whatever is asked of it")
   func oldRelease() async throws {
     let log = FakeLog(["x"])
     log.update { $0.hasTopics = false }
@@ -222,10 +212,8 @@ struct TopicProducerTests {
       ]
       for attempt in attempts {
         let error = await #expect(throws: ProgLogError.self) { try await attempt() }
-        #expect(
-          error?.description
-            == "the server answered UNIMPLEMENTED: its release has no topics yet: upgrade all servers, then run "
-            + "'logctl cluster upgrade'")
+        #expect(error?.description.hasPrefix("the server answered UNIMPLEMENTED: unknown method /") == true)
+        #expect(error?.description.hasSuffix(": it runs an older release, so upgrade all servers") == true)
       }
       let offsets = try await client.offsets()
       #expect(offsets == 0..<1)

@@ -7,7 +7,7 @@ struct ACLListCommand: AsyncParsableCommand {
     commandName: "list", abstract: "Lists the ACLs in the log.",
     discussion: """
       Each option narrows the list. With a resource, it has all ACLs that apply to it: by name, by prefix or by '*'. \
-      The rules of the policy file apply too, and are not shown. Needs cluster version 3.
+      The rules of the policy file apply too, and are not shown.
 
       Examples:
         logctl acl list
@@ -35,7 +35,7 @@ struct ACLAddCommand: AsyncParsableCommand {
     commandName: "add", abstract: "Allows or denies a user operations on a resource.",
     discussion: """
       These are Kafka's ACLs, and gRPC and HTTP obey them too. A producer needs write on its topic. A consumer needs read on \
-      its topic and on its group. Needs cluster version 3.
+      its topic and on its group.
 
       Examples:
         logctl acl add --user alice --operation write --topic shop. --prefix
@@ -71,7 +71,7 @@ struct ACLRemoveCommand: AsyncParsableCommand {
     discussion: """
       Each option narrows the selection, and a resource selects only ACLs with exactly that name. Denials are removed only \
       with --deny, and permissions only without it. Shows the ACLs and asks, unless you give --yes. Fails if there are none. \
-      A removal also reaches connections that are open. Needs cluster version 3.
+      A removal also reaches connections that are open.
 
       Examples:
         logctl acl remove --user alice --operation write --topic shop. --prefix

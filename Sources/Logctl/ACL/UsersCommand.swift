@@ -9,7 +9,7 @@ struct UsersCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "users", abstract: "Lists, sets and deletes the users that log in to Kafka's port with a password.",
     discussion: """
-      These users are stored in the log, and need cluster version 3. Those of --kafka-users-file are not shown or changed. \
+      These users are stored in the log. Those of --kafka-users-file are not shown or changed. \
       A new user may do nothing until an ACL (logctl acl add) or a line of the policy file allows it.
 
       Examples:

@@ -16,8 +16,8 @@ struct RestoreCommand: AsyncParsableCommand {
       are as they were at that time, so later offsets are given out again. Open transactions are aborted. Retention and merges are on hold \
       for a day from the first start, or until 'logctl cluster resume'.
 
-      With --topic, one topic is copied into a running cluster instead, with its offsets. That needs cluster \
-      version 3, and is refused if the schema IDs in its records could mean other schemas there.
+      With --topic, one topic is copied into a running cluster instead, with its offsets. That is refused \
+      if the schema IDs in its records could mean other schemas there.
 
       A lost or damaged object is made again if the archive still has its entries. Otherwise the restore fails and names \
       the records that are missing; --skip-missing then restores all others.

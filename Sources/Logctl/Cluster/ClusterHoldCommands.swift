@@ -38,9 +38,7 @@ struct ClusterHoldCommand: AsyncParsableCommand {
         try await leader { try await $0.setHold(seconds: UInt32(self.seconds), at: $1) }
       }
       for name in uninformed {
-        Terminal.complain(
-          "\(name) has not stored the hold: it is down, its disk has stalled, or its release ignores holds when it leads"
-        )
+        Terminal.complain("\(name) has not stored the hold: it is down, or its disk has stalled")
       }
       try Terminal.say(retention.holdInForce?.sentence ?? "the hold is over already")
     }

@@ -9,7 +9,7 @@ struct ClusterLimitsCommand: AsyncParsableCommand {
     abstract: "Shows how full the tables and the teams' shares of them are, and sets limits.",
     discussion: """
       Every member holds these tables in memory, so they grow only as far as the smallest voter's memory allows. A table that is above its new limit keeps \
-      what it has, and does not grow. Setting a limit needs version 3 of the cluster.
+      what it has, and does not grow.
 
       Examples:
         logctl cluster limits

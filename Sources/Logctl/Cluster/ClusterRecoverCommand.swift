@@ -72,9 +72,6 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
     if readsArchive {
       Terminal.complain("comparing the log with its archive; 'logctl cluster status' shows the log grow")
     }
-    if usesArchive, before.leaderName == nil, before.recovery == nil {
-      Terminal.complain("this node's release reads no archive; if the cluster has one, 'logctl restore' may keep more")
-    }
     let recovered = try await withThrowingTaskGroup(of: Void.self) { tasks in
       if usesArchive { tasks.addTask { try await Self.reportWaits(of: seeds[0], admin) } }
       defer { tasks.cancelAll() }
@@ -85,13 +82,7 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
         usesArchive: usesArchive)
     }
     let after = try await admin.status(of: seeds[0])
-    // A node of release 0.4.0 does not wait for its archive.
-    if usesArchive, let problem = after.recovery?.archiveProblem {
-      throw ClusterRefusal(
-        description: "cluster \(recovered.clusterID) has begun without a part of the archive: \(problem). To get those "
-          + "records, stop the node before clients write to it, and run 'logctl restore' with --cluster \(clusterID)")
-    }
-    let lackingFiles = after.clusterVersion > 1 ? try await admin.files(at: seeds[0]).lackingFiles : 0
+    let lackingFiles = try await admin.files(at: seeds[0]).lackingFiles
     return Self.lines(before, clusterID, recovered, after, lackingFiles: lackingFiles)
   }
 
@@ -141,10 +132,8 @@ struct ClusterRecoverCommand: AsyncParsableCommand {
       : "keep the other nodes' data directories: \(name) lacks \(lackingFiles) of the merged files. Unless it finds them in object storage, "
         + "copy the *.merged files that it "
         + "lacks into its data directory, from theirs or from a backup, until 'logctl log status' shows none lacking"
-    // A node of an earlier release tells only of the topic `log`.
     let ofLog =
-      after.recovery == nil || after.endOffset > 0
-      ? ", offsets \(after.startOffset) up to but not \(after.endOffset)\(uncertain)" : ""
+      after.endOffset > 0 ? ", offsets \(after.startOffset) up to but not \(after.endOffset)\(uncertain)" : ""
     let recovery = after.recovery.map { recovery in
       ["topics: \(recovery.topics)"]
         + (recovery.hasArchive

@@ -12,11 +12,9 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
       the old release. This command raises the cluster's version to the newest one that its nodes support. From then \
       on, nodes of older releases can no longer be part of the cluster, and there is no way back.
 
-      Version 2 adds topics; version 3 tiering, mirrors, and Kafka's ACLs and users; version 4 queues and settings of \
-      groups; version 5 the schema registry, and locks of queues that survive a change of leader; version 6 \
-      compaction that keeps records compressed, and the deletion of finished jobs behind an unfinished one. The \
-      command shows what each member supports, and refuses if one of them is too old or does not answer. It asks you \
-      to type 'yes', unless you give --yes.
+      Nodes of this release serve clients only from version 6 on. The command works with every release. It shows what \
+      each member supports, and refuses if one of them is too old or does not answer. It asks you to type 'yes', \
+      unless you give --yes.
 
       Examples:
         logctl cluster upgrade

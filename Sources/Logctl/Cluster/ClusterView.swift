@@ -1,3 +1,4 @@
+import LogFormat
 import ProgLogClient
 
 /// A cluster as the nodes that answered tell it: its members, how far each is, and what is wrong.
@@ -54,15 +55,23 @@ struct ClusterView {
     let strangers = Self.strangers(reports, best: best)
     self.rows =
       (best?.members ?? []).map { Self.row($0, best: best, reports: reports) } + strangers.map(Self.row(stranger:))
-    let reported = ClusterProblems(best: best, reports: reports)
     let risks =
       reports.contains { $0.tls == nil }
       ? [Self.openWarning] : ListenerReports(members: best?.members ?? [], reports: reports).warnings
     self.warnings = [best?.retention?.waitingDowntime].compactMap(\.self) + risks
-    self.hold = reported.retention?.holdInForce
-    let problems = reported.list { Self.absence(of: $0, answers) }
-    self.problems =
-      quorum.problems + problems.map(\.sentence) + strangers.map { Self.problem(ofStranger: $0, best: best) }
+    self.hold = best?.retention?.holdInForce
+    let problems = ClusterProblems(best: best, reports: reports).list { Self.absence(of: $0, answers) }
+    let ofStrangers = strangers.map { Self.problem(ofStranger: $0, best: best) }
+    self.problems = quorum.problems + Self.versionProblems(of: best) + problems.map(\.sentence) + ofStrangers
+  }
+
+  private static func versionProblems(of best: NodeReport?) -> [String] {
+    let oldest = ClusterVersion.oldestServed.rawValue
+    guard let version = best?.clusterVersion, version < oldest else { return [] }
+    return [
+      "the cluster has version \(version), and this release serves clients only from version \(oldest) on: "
+        + "run 'logctl cluster upgrade'"
+    ]
   }
 
   /// Whom to believe on the whole cluster: the leader of the highest term, else whoever has seen the newest.

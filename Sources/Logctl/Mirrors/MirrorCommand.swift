@@ -11,7 +11,7 @@ struct MirrorCommand: ParsableCommand {
     commandName: "mirror", abstract: "Copies topics and groups from a running Kafka, with the same offsets.",
     discussion: """
       The source is Kafka 2.8 or later, Redpanda or another ProgLog, and is only read. A copied topic can be read here at \
-      once, and written after 'promote'. Needs version 3 of the cluster, and an administrator's rights.
+      once, and written after 'promote'. Needs an administrator's rights.
 
       Examples:
         logctl mirror check old --from kafka:9092 --topics 'shop.*'

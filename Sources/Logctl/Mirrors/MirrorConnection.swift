@@ -112,8 +112,7 @@ struct MirrorConnection: MirrorTarget {
     _ body: @escaping @Sendable (RightsStub, CallOptions) async throws -> Result
   ) async throws -> Result {
     do { return try await self.client.callRights(body) } catch let error as ProgLogError {
-      guard case .server(let refusal) = error, refusal.code == "UNIMPLEMENTED" else { throw Self.translate(error) }
-      throw MirrorError("the servers run a release that takes quotas only from Kafka's tools: upgrade them")
+      throw Self.translate(error)
     }
   }
 
@@ -136,8 +135,6 @@ struct MirrorConnection: MirrorTarget {
         refusal.metadata["topic_id"].flatMap(TopicID.init), refusal.metadata["partition"].flatMap { Int($0) }
       )
       return MirrorRefusal.invalid(refusal.message, topic.flatMap { topic in index.map { .init(topic, $0) } })
-    case .server(let refusal) where refusal.code == "UNIMPLEMENTED":
-      return MirrorError("the servers run a release without mirrors: upgrade them")
     // A full disk, or a leader that is overloaded.
     case .server(let refusal): return MirrorError(text, isTransient: refusal.code == "RESOURCE_EXHAUSTED")
     default: return MirrorError(text)

@@ -29,7 +29,7 @@ final class JobRunner: Sendable {
   private static let maximumResultBytes = 1 << 20
   /// The time between SIGTERM and SIGKILL.
   private static let graceSeconds = 5
-  /// Before cluster version 5, a new leader delivers a running job again, and only a renewal finds that out.
+  /// Only a renewal finds out that the leader has ended a lock early.
   private static let longestRenewalInterval = Duration.seconds(2)
   /// The pause before a lookup of a schema, a start or a result is tried again.
   private static let retryInterval = Duration.seconds(1)
@@ -104,11 +104,7 @@ final class JobRunner: Sendable {
     case .ended(let ending): try await self.release(job, "the command \(ending)")
     case .timedOut: try await self.release(job, "the command ran for longer than --job-timeout")
     case .undecodable(let reason): try await self.release(job, "its value cannot be decoded: \(reason)")
-    case .notStarted:
-      do { try await self.client.postpone(job, by: .zero) } catch ProgLogError.server {
-        // Release 0.3.0 cannot postpone.
-        try await self.release(job, "the command was not started")
-      }
+    case .notStarted: try await self.client.postpone(job, by: .zero)
     case .lockLost: self.report(job, "the lock has ended, so the command was stopped")
     }
   }

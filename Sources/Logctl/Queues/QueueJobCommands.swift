@@ -47,8 +47,8 @@ struct QueuesPurgeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "purge", abstract: "Drops the jobs that wait for a worker or a retry.",
     discussion: """
-      Workers can go on. Running jobs keep their locks from cluster version 5 on, and are dropped too before that. Other \
-      queues of the topic keep their jobs. Asks you to type the queue's name, unless you give --yes.
+      Workers can go on. Running jobs keep their locks. Other queues of the topic keep their jobs. Asks \
+      you to type the queue's name, unless you give --yes.
 
       Examples:
         logctl queues purge emails

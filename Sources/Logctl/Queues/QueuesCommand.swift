@@ -6,7 +6,7 @@ struct QueuesCommand: ParsableCommand {
     commandName: "queues", abstract: "Creates and shows queues of jobs, and runs workers.",
     discussion: """
       A queue hands each record of a topic to one worker at a time, and retries it until a worker accepts it or it \
-      becomes a dead letter. Kafka's clients call it a share group. Queues need cluster version 4.
+      becomes a dead letter. Kafka's clients call it a share group.
 
       Examples:
         logctl queues create emails

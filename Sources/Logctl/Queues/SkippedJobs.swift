@@ -6,7 +6,7 @@ enum SkippedJobs {
   static func warn(in topic: String) {
     Terminal.complain(
       "skipped records stay in topic \(topic) until another queue finishes them or you remove them with "
-        + "'logctl topics trim'. Before cluster version 6, all later records stay too")
+        + "'logctl topics trim'")
   }
 
   static func warn(in topics: [String], _ connection: ConnectionOptions) async {

@@ -7,8 +7,7 @@ struct SchemasCommand: ParsableCommand {
     commandName: "schemas", abstract: "Registers, shows and imports Avro, Protobuf and JSON schemas.",
     discussion: """
       The cluster keeps schemas under subjects: TOPIC-value for a topic's values, and TOPIC-key for its keys. Each \
-      change is a new version, which must be compatible with the one before. A record names its schema by an ID. Needs \
-      version 5 of the cluster.
+      change is a new version, which must be compatible with the one before. A record names its schema by an ID.
 
       Examples:
         logctl schemas register orders-value order.avsc

@@ -67,7 +67,7 @@ struct GroupsAlterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "alter", abstract: "Changes settings of a group.",
     discussion: """
-      Needs cluster version 4. Members of Kafka's classic protocol, of logctl and of Swift choose their own timeouts.
+      Members of Kafka's classic protocol, of logctl and of Swift choose their own timeouts.
 
       Examples:
         logctl groups alter billing --config consumer.session.timeout.ms=10000

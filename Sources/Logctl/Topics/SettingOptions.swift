@@ -4,7 +4,7 @@ import ProgLogClient
 
 /// A topic's settings, by this program's options and by Kafka's names.
 ///
-/// A Kafka name for retention or compaction takes the way of its option, so it asks before records are lost, and works with every server.
+/// A Kafka name for retention or compaction takes the way of its option, so it asks before records are lost.
 struct SettingOptions: ParsableArguments {
   struct Change {
     let name: String
@@ -57,7 +57,7 @@ struct SettingOptions: ParsableArguments {
     }
   }
 
-  /// The changes that have no option of their own. They need cluster version 3.
+  /// The changes that have no option of their own.
   var kept: [Change] { self.config.filter { TopicConfig.valueType(of: $0.name) != nil } }
 
   /// Whether retention or compaction is named.
@@ -88,10 +88,6 @@ struct SettingOptions: ParsableArguments {
   /// Sends ``kept``, and warns of values that will not do what they seem to.
   func applyKept(to topic: TopicDescription, by leader: LeaderCall) async throws {
     guard !self.kept.isEmpty else { return }
-    guard topic.config != nil else {
-      let names = self.kept.map(\.name).joined(separator: ", ")
-      throw CommandFailure("setting \(names) needs cluster version 3: see 'logctl cluster upgrade --help'")
-    }
     let resets = self.kept.filter { $0.value == nil }.map(\.name)
     if !resets.isEmpty { try await leader { try await $0.resetConfig(resets, ofTopic: topic.name, at: $1) } }
     let values = self.kept.reduce(into: [String: String]()) { $0[$1.name] = $1.value }

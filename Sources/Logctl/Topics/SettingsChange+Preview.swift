@@ -7,8 +7,8 @@ extension SettingsChange {
   /// In a compacted topic, a lookup by time may answer this much early.
   private static let compactedLookupError = Duration.seconds(60)
 
-  /// Returns ``losses(given:)``. The right to change a topic includes none of these calls, and older servers lack some,
-  /// so a failure only leaves a fact unknown.
+  /// Returns ``losses(given:)``. The right to change a topic includes none of these calls, so a failure only leaves
+  /// a fact unknown.
   func preview(by leader: LeaderCall, _ configuration: ClientConfiguration) async -> [String] {
     var facts = Facts()
     guard !self.losses(given: facts).isEmpty else { return [] }

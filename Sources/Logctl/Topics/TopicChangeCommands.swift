@@ -154,7 +154,7 @@ struct TopicsDeleteCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "delete", abstract: "Deletes a topic with all its records.",
     discussion: """
-      Asks you to type the topic's name, unless you give --yes. From cluster version 3 on, 'logctl topics undelete' \
+      Asks you to type the topic's name, unless you give --yes. 'logctl topics undelete' \
       brings it back for a day, and it keeps its disk space that long unless you give --purge.
 
       Examples:

@@ -34,10 +34,6 @@ extension TopicSetting {
 extension ConnectionOptions {
   func settings(of topic: String, among servers: ServerAccess) async throws -> [TopicSetting] {
     let leader = self.leader(among: servers)
-    guard let settings = try await leader({ try await $0.settings(ofTopic: topic, at: $1) }) else {
-      throw CommandFailure(
-        "the server's release lists settings only for Kafka's clients: upgrade it, or use kafka-configs.sh")
-    }
-    return settings
+    return try await leader { try await $0.settings(ofTopic: topic, at: $1) }
   }
 }

@@ -13,8 +13,6 @@ struct TopicsCommand: ParsableCommand {
       key go to the same partition. Every cluster has the topic 'log', with one partition and records without keys: it \
       is what all commands use without --topic.
 
-      Topics need version 2 of the cluster: see 'logctl cluster upgrade --help'.
-
       Examples:
         logctl topics create orders --partitions 6
         logctl topics list
@@ -136,7 +134,7 @@ struct TopicsDescribeCommand: AsyncParsableCommand {
         try await self.name == logTopic ? client.topicsWithUsage([self.name]) : client.topics([self.name])
       }
       var settings = try await self.settings(servers)
-      // Older servers do not say, and the caller may lack the right.
+      // The caller may lack the right.
       let removal = try? await self.connection.leader(among: servers)({
         try await $0.removal(inTopic: self.name, at: $1)
       })

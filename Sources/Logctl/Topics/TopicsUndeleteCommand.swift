@@ -9,7 +9,7 @@ struct TopicsUndeleteCommand: AsyncParsableCommand {
     commandName: "undelete", abstract: "Restores a deleted topic, with its records and the offsets of its groups.",
     discussion: """
       A deleted topic can be restored for up to a day. 'logctl topics delete --purge' ends that time early, and so does \
-      a cluster that must otherwise refuse records or new topics. Needs version 3 of the cluster.
+      a cluster that must otherwise refuse records or new topics.
 
       Examples:
         logctl topics list --deleted

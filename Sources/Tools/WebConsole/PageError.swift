@@ -30,8 +30,6 @@ struct PageError: Error, CustomStringConvertible {
     case "NOT_FOUND": self.init(.notFound, message)
     case "INVALID_ARGUMENT", "OUT_OF_RANGE": self.init(.badRequest, message)
     case "ALREADY_EXISTS", "FAILED_PRECONDITION": self.init(.conflict, message)
-    case "UNIMPLEMENTED":
-      self.init(.notImplemented, "the servers run an earlier release, which cannot answer this: \(message)")
     default: self.init(.badGateway, message)
     }
   }

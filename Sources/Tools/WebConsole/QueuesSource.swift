@@ -70,7 +70,6 @@ struct QueuesSource: Sendable {
 
   init(client: ProgLogClient, leader: LeaderCall) { (self.client, self.leader) = (client, leader) }
 
-  /// A cluster of an earlier version or release has none.
   func list() async throws -> [Queue] {
     try await self.shared.value { try await self.leader { try await $0.queues(at: $1) }.map { Queue($0) } }
   }

@@ -102,13 +102,11 @@ struct TopicsSource: Sendable {
   }
 
   @Sendable func settings(_ question: Question) async throws -> [TopicSetting] {
-    // An earlier release tells none, and the page then shows those of the summary.
-    try await self.leader { try await $0.settings(ofTopic: question.name, at: $1) } ?? []
+    try await self.leader { try await $0.settings(ofTopic: question.name, at: $1) }
   }
 
-  /// The list is empty with servers of an earlier release.
-  @Sendable func removal(_ question: Question) async throws -> [TopicRemoval] {
-    try await self.leader { try await $0.removal(inTopic: question.name, at: $1) }.map { [$0] } ?? []
+  @Sendable func removal(_ question: Question) async throws -> TopicRemoval {
+    try await self.leader { try await $0.removal(inTopic: question.name, at: $1) }
   }
 
   func deleted() async throws -> [Deleted] {

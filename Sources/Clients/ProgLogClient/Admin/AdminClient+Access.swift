@@ -3,7 +3,7 @@ import GRPCNIOTransportHTTP2Posix
 package import ProgLogAPI
 import SwiftProtobuf
 
-/// The ACLs and SCRAM users in the log. Every node lists them, and only the leader changes them. They need cluster version 3.
+/// The ACLs and SCRAM users in the log. Every node lists them, and only the leader changes them.
 extension AdminClient {
   package typealias ACL = Proglog_Admin_V1_Acl
   private typealias AccessStub = Proglog_Admin_V1_Access.Client<HTTP2ClientTransport.Posix>
@@ -65,19 +65,19 @@ extension AdminClient {
     }
   }
 
-  /// The rights that a user has to a resource, and why. Works in every cluster version.
+  /// The rights that a user has to a resource, and why.
   package func checkAccess(
     _ request: Proglog_Admin_V1_CheckAccessRequest, at address: NodeAddress
   ) async throws -> Proglog_Admin_V1_CheckAccessResponse {
     try await self.repeatable {
-      try await self.callAccess(address, changes: false, olderRelease: "cannot explain rights") {
+      try await self.callAccess(address, changes: false) {
         try await $0.checkAccess(request, options: $1)
       }
     }
   }
 
   private func callAccess<Result: Sendable>(
-    _ address: NodeAddress, changes: Bool, olderRelease: String = "keeps no users or ACLs in the log",
+    _ address: NodeAddress, changes: Bool,
     _ body: @escaping @Sendable (AccessStub, CallOptions) async throws -> Result
   ) async throws -> Result {
     try await self.connect(address, changes: changes) { connection, options in
@@ -86,12 +86,7 @@ extension AdminClient {
       (options.maxRequestMessageBytes, options.maxResponseMessageBytes) = (
         Self.maximumListingBytes, Self.maximumListingBytes
       )
-      do { return try await body(AccessStub(wrapping: connection), options) } catch let error as RPCError
-        where error.code == .unimplemented
-      {
-        throw RPCError(
-          code: .unimplemented, message: "its release \(olderRelease): upgrade all servers")
-      }
+      return try await body(AccessStub(wrapping: connection), options)
     }
   }
 }

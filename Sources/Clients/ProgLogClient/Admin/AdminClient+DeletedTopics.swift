@@ -7,12 +7,12 @@ package typealias DeletedTopic = Proglog_Admin_V1_DeletedTopic
 
 /// Each call can be repeated without harm.
 extension AdminClient {
-  /// By name, and the newest of a name first. Needs cluster version 3.
+  /// By name, and the newest of a name first.
   package func deletedTopics(at address: NodeAddress) async throws -> [DeletedTopic] {
-    try await self.callDeleted(address) { try await $0.listDeletedTopics(.init(), options: $1).topics }
+    try await self.callTopics(address) { try await $0.listDeletedTopics(.init(), options: $1).topics }
   }
 
-  /// Restores a deleted topic with its records and the offsets of its groups. Needs cluster version 3.
+  /// Restores a deleted topic with its records and the offsets of its groups.
   ///
   /// - Parameter newName: `nil`: the one that it had.
   package func undeleteTopic(
@@ -21,7 +21,7 @@ extension AdminClient {
     let request = Proglog_Admin_V1_UndeleteTopicRequest.with {
       ($0.name, $0.id, $0.newName) = (name, id, newName ?? "")
     }
-    return try await self.callDeleted(address) {
+    return try await self.callTopics(address) {
       try TopicDescription(try await $0.undeleteTopic(request, options: $1).topic)
     }
   }
@@ -29,12 +29,6 @@ extension AdminClient {
   /// Deletes a topic, or one that was deleted already, so that it cannot be restored.
   package func purgeTopic(_ name: String, id: String, at address: NodeAddress) async throws {
     let request = Proglog_Admin_V1_PurgeTopicRequest.with { ($0.name, $0.id) = (name, id) }
-    _ = try await self.callDeleted(address) { try await $0.purgeTopic(request, options: $1) }
-  }
-
-  private func callDeleted<Result: Sendable>(
-    _ address: NodeAddress, _ body: @escaping @Sendable (TopicStub, CallOptions) async throws -> Result
-  ) async throws -> Result {
-    try await self.callTopics(address, olderRelease: "does not keep deleted topics, so every deletion is final", body)
+    _ = try await self.callTopics(address) { try await $0.purgeTopic(request, options: $1) }
   }
 }

@@ -66,7 +66,7 @@ extension AdminClient {
     _ address: NodeAddress, _ body: @escaping @Sendable (FileStub, CallOptions) async throws -> Result
   ) async throws -> Result {
     try await self.connect(address, changes: false) { connection, options in
-      try await ProgLogError.explainingMissingTopics { try await body(FileStub(wrapping: connection), options) }
+      try await body(FileStub(wrapping: connection), options)
     }
   }
 }

@@ -3,20 +3,14 @@ package import ProgLogAPI
 
 /// The limits of the tables of producers, groups and transactions.
 extension AdminClient {
-  /// The leader answers. Up to release 0.5.0 any node does, with fewer tables.
+  /// The leader answers.
   package func limits(at address: NodeAddress) async throws -> Proglog_Admin_V1_LimitsResponse {
     try await self.repeatable {
-      try await self.callLeader(address, changes: false) { admin, options in
-        do {
-          return try await admin.getTableUse(.init(), options: options)
-        } catch let error as RPCError where error.code == .unimplemented {
-          return try await admin.getLimits(.init(), options: options)
-        }
-      }
+      try await self.call(address, changes: false) { try await $0.getTableUse(.init(), options: $1) }
     }
   }
 
-  /// Sets the limits that are not `nil` and leaves the others unchanged. Needs cluster version 3.
+  /// Sets the limits that are not `nil` and leaves the others unchanged.
   package func setLimits(
     producerPairs: UInt64? = nil, groupBytes: UInt64? = nil, transactionBytes: UInt64? = nil, at address: NodeAddress
   ) async throws -> Proglog_Admin_V1_LimitsResponse {
@@ -25,7 +19,7 @@ extension AdminClient {
     if let groupBytes { request.groupBytes = groupBytes }
     if let transactionBytes { request.transactionBytes = transactionBytes }
     return try await self.repeatable {
-      try await self.callLeader(address, changes: true) { [request] in try await $0.setLimits(request, options: $1) }
+      try await self.call(address, changes: true) { [request] in try await $0.setLimits(request, options: $1) }
     }
   }
 }

@@ -11,7 +11,8 @@ extension AdminClient {
   /// Sends calls to a member by way of whichever member takes them.
   struct Addressee: ClientInterceptor {
     var name: String
-    /// The address is not the member's own, so only a response that names the member is from it.
+    /// The address is not the member's own, so only a response that names the member is from it. Release 0.4.0 answers for
+    /// itself instead, and `logctl cluster status` and `upgrade` must work with every release.
     var isRelayed: Bool
 
     func intercept<Input: Sendable, Output: Sendable>(

@@ -3,7 +3,7 @@ package import GRPCNIOTransportHTTP2Posix
 package import ProgLogAPI
 import SwiftProtobuf
 
-/// The stub for topics that are copied from another cluster. Only the leader answers, from cluster version 3 on.
+/// The stub for topics that are copied from another cluster. Only the leader answers.
 package typealias MirrorStub = Proglog_Admin_V1_Mirrors.Client<HTTP2ClientTransport.Posix>
 /// For the ACLs and quotas that a mirror copies.
 package typealias RightsStub = Proglog_Admin_V1_Access.Client<HTTP2ClientTransport.Posix>

@@ -7,12 +7,10 @@ import SwiftProtobuf
 extension AdminClient {
   private typealias QueueStub = Proglog_Admin_V1_Queues.Client<HTTP2ClientTransport.Posix>
 
-  /// The queues without partitions. A server of an earlier release has none.
+  /// The queues without partitions.
   package func queues(at address: NodeAddress) async throws -> [QueueDescription] {
     try await self.callQueues(address) { queues, options in
-      do {
-        return try await queues.listQueues(.init(), options: options).queues.map { QueueDescription($0) }
-      } catch let error as RPCError where error.code == .unimplemented { return [] }
+      try await queues.listQueues(.init(), options: options).queues.map { QueueDescription($0) }
     }
   }
 
@@ -62,7 +60,7 @@ extension AdminClient {
   ) async throws -> Result {
     try await self.repeatable {
       try await self.connect(address, changes: false) { connection, options in
-        try await ProgLogError.explainingMissingQueues { try await body(QueueStub(wrapping: connection), options) }
+        try await body(QueueStub(wrapping: connection), options)
       }
     }
   }

@@ -62,7 +62,7 @@ extension AdminClient {
   private func setHold(
     _ end: Proglog_Admin_V1_SetHoldRequest.OneOf_End, at address: NodeAddress
   ) async throws -> HoldOutcome {
-    let response = try await self.callLeader(address, changes: true) {
+    let response = try await self.call(address, changes: true) {
       try await $0.setHold(.with { $0.end = end }, options: $1)
     }
     return (RetentionReport(response.retention), response.uninformedMembers)
@@ -70,7 +70,7 @@ extension AdminClient {
 
   /// - Parameter until: only a hold that lasts until then is ended; `nil`: any.
   package func endHold(until: Int64? = nil, at address: NodeAddress) async throws -> HoldOutcome {
-    let response = try await self.callLeader(address, changes: true) {
+    let response = try await self.call(address, changes: true) {
       try await $0.endHold(.with { $0.until = until ?? 0 }, options: $1)
     }
     return (RetentionReport(response.retention), response.uninformedMembers)
@@ -79,7 +79,7 @@ extension AdminClient {
   /// - Parameter date: 0 to ask for the date, and that of the response to confirm it.
   package func confirm(date: Int64, at address: NodeAddress) async throws -> Proglog_Admin_V1_ConfirmDateResponse {
     // Repeating it does no harm.
-    try await self.callLeader(address, changes: false) {
+    try await self.call(address, changes: false) {
       try await $0.confirmDate(.with { $0.date = date }, options: $1)
     }
   }
@@ -87,37 +87,23 @@ extension AdminClient {
   /// - Parameter index: 0 at first, then that of the response.
   package func merge(before index: UInt64, at address: NodeAddress) async throws -> Proglog_Admin_V1_MergeResponse {
     // Repeating it does no harm.
-    try await self.callLeader(address, changes: false) { try await $0.merge(.with { $0.index = index }, options: $1) }
+    try await self.call(address, changes: false) { try await $0.merge(.with { $0.index = index }, options: $1) }
   }
 
   /// - Parameter index: 0 to list what is lost, and that of the response to give it up.
   package func acceptLoss(
     before index: UInt64, at address: NodeAddress
   ) async throws -> Proglog_Admin_V1_AcceptLossResponse {
-    try await self.callLeader(address, changes: index > 0) {
+    try await self.call(address, changes: index > 0) {
       try await $0.acceptLoss(.with { $0.endIndex = index }, options: $1)
     }
   }
 
-  /// `nil`: the member's release has no notes.
   package func exchange(
     _ note: Proglog_Admin_V1_RetentionNote, at address: NodeAddress
-  ) async throws -> Proglog_Admin_V1_ExchangeRetentionNoteResponse? {
+  ) async throws -> Proglog_Admin_V1_ExchangeRetentionNoteResponse {
     try await self.connect(address, changes: false) { connection, options in
-      do {
-        return try await Proglog_Admin_V1_Files.Client(wrapping: connection).exchangeRetentionNote(
-          note, options: options)
-      } catch let error as RPCError where error.code == .unimplemented { return nil }
-    }
-  }
-
-  func callLeader<Result: Sendable>(
-    _ address: NodeAddress, changes: Bool, _ body: @escaping @Sendable (Stub, CallOptions) async throws -> Result
-  ) async throws -> Result {
-    try await self.call(address, changes: changes) { admin, options in
-      do { return try await body(admin, options) } catch let error as RPCError where error.code == .unimplemented {
-        throw RPCError(code: .unimplemented, message: "its release cannot do that yet: upgrade all servers")
-      }
+      try await Proglog_Admin_V1_Files.Client(wrapping: connection).exchangeRetentionNote(note, options: options)
     }
   }
 }

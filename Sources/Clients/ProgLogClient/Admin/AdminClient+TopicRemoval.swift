@@ -33,19 +33,15 @@ package struct TopicRemoval: Sendable, Hashable, Encodable {
 }
 
 extension AdminClient {
-  /// Returns nil if the server's release does not say.
-  package func removal(inTopic name: String, at address: NodeAddress) async throws -> TopicRemoval? {
+  package func removal(inTopic name: String, at address: NodeAddress) async throws -> TopicRemoval {
     try await self.callTopics(address) { topics, options in
-      do {
-        let response = try await topics.explainRetention(.with { $0.name = name }, options: options)
-        let oldest = response.oldest
-        let record = TopicRemoval.Record(
-          partition: Int(oldest.partition), offset: oldest.offset, timestampMilliseconds: oldest.timestampMilliseconds,
-          reason: oldest.reason, isPartial: oldest.isPartial)
-        return TopicRemoval(
-          sentence: response.removal, unusedSettings: response.unusedSettings, oldest: response.hasOldest ? record : nil
-        )
-      } catch let error as RPCError where error.code == .unimplemented { return nil }
+      let response = try await topics.explainRetention(.with { $0.name = name }, options: options)
+      let oldest = response.oldest
+      let record = TopicRemoval.Record(
+        partition: Int(oldest.partition), offset: oldest.offset, timestampMilliseconds: oldest.timestampMilliseconds,
+        reason: oldest.reason, isPartial: oldest.isPartial)
+      return TopicRemoval(
+        sentence: response.removal, unusedSettings: response.unusedSettings, oldest: response.hasOldest ? record : nil)
     }
   }
 }

@@ -21,27 +21,24 @@ package struct TopicSetting: Sendable, Hashable, Encodable {
 }
 
 extension AdminClient {
-  /// All settings of a topic, in the order of their names; nil if the server's release does not tell them.
-  package func settings(ofTopic name: String, at address: NodeAddress) async throws -> [TopicSetting]? {
+  /// All settings of a topic, in the order of their names.
+  package func settings(ofTopic name: String, at address: NodeAddress) async throws -> [TopicSetting] {
     try await self.callTopics(address) { topics, options in
-      do {
-        return try await topics.describeTopicConfig(.with { $0.name = name }, options: options).settings.map {
-          TopicSetting(
-            name: $0.name, value: $0.value,
-            source: $0.source == .topic ? .topic : $0.source == .cluster ? .cluster : .default,
-            note: $0.note.isEmpty ? nil : $0.note, hasEffect: $0.effective)
-        }
-      } catch let error as RPCError where error.code == .unimplemented { return nil }
+      try await topics.describeTopicConfig(.with { $0.name = name }, options: options).settings.map {
+        TopicSetting(
+          name: $0.name, value: $0.value,
+          source: $0.source == .topic ? .topic : $0.source == .cluster ? .cluster : .default,
+          note: $0.note.isEmpty ? nil : $0.note, hasEffect: $0.effective)
+      }
     }
   }
 
-  /// Gives settings their default, or the cluster's value, again. Needs cluster version 3.
+  /// Gives settings their default, or the cluster's value, again.
   package func resetConfig(_ names: [String], ofTopic name: String, at address: NodeAddress) async throws {
     var request = Proglog_Admin_V1_ResetTopicConfigRequest()
     request.name = name
     request.settings = names
-    let older = "resets settings only for Kafka's clients: upgrade all servers, or use kafka-configs.sh"
-    try await self.callTopics(address, olderRelease: older) { [request] in
+    try await self.callTopics(address) { [request] in
       _ = try await $0.resetTopicConfig(request, options: $1)
     }
   }

@@ -68,7 +68,7 @@ extension AdminClient {
     }
   }
 
-  /// Changes settings by Kafka's names. Only for a topic whose description has a `config`.
+  /// Changes settings by Kafka's names.
   package func setConfig(_ values: [String: String], ofTopic name: String, at address: NodeAddress) async throws {
     var request = Proglog_Admin_V1_SetTopicConfigRequest()
     (request.name, request.values) = (name, values)
@@ -101,24 +101,8 @@ extension AdminClient {
     request.name = topic.name
     request.id = topic.id
     for (partition, offset) in offsets { request.before[UInt32(truncatingIfNeeded: partition)] = offset }
-    let older = "deletes records only for Kafka's clients: upgrade all servers, or use kafka-delete-records.sh"
-    return try await self.callTopics(address, olderRelease: older) { [request] in
+    return try await self.callTopics(address) { [request] in
       try TopicDescription(try await $0.deleteRecords(request, options: $1).topic)
-    }
-  }
-
-  /// - Parameter olderRelease: continues "its release", for a server that lacks the method.
-  func callTopics<Result: Sendable>(
-    _ address: NodeAddress, olderRelease: String,
-    _ body: @escaping @Sendable (TopicStub, CallOptions) async throws -> Result
-  ) async throws -> Result {
-    try await self.callTopics(address) { topics, options in
-      do { return try await body(topics, options) } catch let error as RPCError where error.code == .unimplemented {
-        throw ProgLogError.server(
-          ProgLogError.ServerError(
-            code: ProgLogError.name(of: error.code), message: "its release \(olderRelease)", reason: nil, metadata: [:])
-        )
-      }
     }
   }
 
@@ -127,7 +111,7 @@ extension AdminClient {
   ) async throws -> Result {
     try await self.repeatable {
       try await self.connect(address, changes: false) { connection, options in
-        try await ProgLogError.explainingMissingTopics { try await body(TopicStub(wrapping: connection), options) }
+        try await body(TopicStub(wrapping: connection), options)
       }
     }
   }

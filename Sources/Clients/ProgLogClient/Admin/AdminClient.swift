@@ -48,7 +48,7 @@ package struct AdminClient: Sendable {
   package func status(of address: NodeAddress) async throws -> NodeReport {
     try await self.call(address, changes: false) { admin, options in
       let report = try NodeReport(try await admin.getStatus(Proglog_Admin_V1_GetStatusRequest(), options: options))
-      try self.pin?.admit(ClusterIdentity(id: report.clusterID, members: Set(report.members.map(\.identity.name))))
+      try self.pin?.admit(report.clusterID, hasMembers: !report.members.isEmpty)
       return report
     }
   }

@@ -43,14 +43,12 @@ package struct ClusterProblems {
 
   private func report(of member: ClusterMember) -> NodeReport? { self.reports.first { $0.identity == member.identity } }
 
-  /// The cluster's hold. A leader of a release without holds does not know that the others have one.
-  package var retention: RetentionReport? {
-    self.best?.retention ?? self.members.compactMap { self.report(of: $0)?.retention }.first(where: \.isHeld)
-  }
-
   /// - Parameter absence: Says why a member has no report, which only the caller knows.
   package func list(absence: (ClusterMember) -> String? = { _ in nil }) -> [ClusterProblem] {
-    var problems = self.ofLeader + self.ofRetention.map { ClusterProblem(.other, $0) }
+    var problems = self.ofLeader
+    if let problem = self.best?.retention?.erasureProblem {
+      problems.append(ClusterProblem(.other, "erasure is overdue: \(problem)"))
+    }
     for member in self.members {
       let own = self.report(of: member)
       if own == nil, let sentence = absence(member) { problems.append(ClusterProblem(.transition, sentence)) }
@@ -83,16 +81,6 @@ package struct ClusterProblems {
     }
     if let problem = best.memoryProblem { problems.append(ClusterProblem(.other, problem)) }
     return problems + best.queueProblems.map { ClusterProblem(.other, $0) }
-  }
-
-  private var ofRetention: [String] {
-    let retention = self.retention
-    let ignoring = self.members.compactMap(self.report).filter { retention?.isHeld == true && $0.retention == nil }
-    var problems = ignoring.map {
-      "\($0.identity.name) runs a release that ignores the hold \($0.state == .leader ? "and leads" : "if it leads"): upgrade it"
-    }
-    if let problem = self.best?.retention?.erasureProblem { problems.append("erasure is overdue: \(problem)") }
-    return problems
   }
 }
 

@@ -1,8 +1,6 @@
 /// Compares the Kafka listeners that the members report among their settings.
 package struct ListenerReports {
   private static let prefix = "kafka-listener/"
-  /// Earlier releases have these listeners without reporting them.
-  private static let unreported: Set = ["default", "external"]
 
   private let reports: [NodeReport]
 
@@ -21,12 +19,12 @@ package struct ListenerReports {
 
   /// A sentence for each listener that only some members have.
   var gaps: [String] {
-    self.names.filter { !Self.unreported.contains($0) }.compactMap { name in
+    self.names.compactMap { name in
       let lacking = self.reports.filter { $0.settings[Self.key(of: name)] == nil }.map(\.identity.name)
       guard !lacking.isEmpty else { return nil }
       return
         "the Kafka listener \(name) waits for \(lacking.joined(separator: ", ")): while a member without it leads, "
-        + "its clients have no leader; upgrade older members, and give all the same listeners"
+        + "its clients have no leader; give all members the same listeners"
     }
   }
 

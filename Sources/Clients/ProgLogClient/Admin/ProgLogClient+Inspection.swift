@@ -36,7 +36,7 @@ extension ProgLogClient {
       ($0.maxRecords, $0.maxBytes) = (UInt32(clamping: offsets.upperBound - offsets.lowerBound), bytes)
     }
     let first = try await self.routed(.reader, requested: request.offset) { [request] node, options in
-      try await ProgLogError.explainingMissingTopics { try await node.topics.consume(request, options: options) }
+      try await node.topics.consume(request, options: options)
     }
     let fetch = Fetch(first, end: offsets.upperBound, bytes: Int(bytes))
     guard first.nextOffset > offsets.lowerBound, !fetch.isComplete else { return first }

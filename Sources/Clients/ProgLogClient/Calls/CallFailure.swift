@@ -45,7 +45,6 @@ enum LogReason: String {
   case unknownPartition = "UNKNOWN_PARTITION"
   case topicDeleted = "TOPIC_DELETED"
   case memberFenced = "MEMBER_FENCED"
-  case topicsUnsupported = "TOPICS_UNSUPPORTED"
   case unexpectedEnd = "UNEXPECTED_END"
   case tokenExpired = "TOKEN_EXPIRED"
   case tokenUnverified = "TOKEN_UNVERIFIED"

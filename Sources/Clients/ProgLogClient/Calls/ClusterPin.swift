@@ -3,42 +3,29 @@ import GRPCProtobuf
 import ProgLogAPI
 import Synchronization
 
-/// A cluster as one of its nodes describes it.
-struct ClusterIdentity: Sendable, Hashable, CustomStringConvertible {
-  /// `nil` if the node is in no cluster, or runs a release that does not tell this caller.
-  var id: String?
-  var members: Set<String> = []
-
-  /// Without both IDs, only the lack of a common member shows that two clusters differ.
-  func contradicts(_ other: ClusterIdentity) -> Bool {
-    if let id, let otherID = other.id { return id != otherID }
-    return !self.members.isEmpty && !other.members.isEmpty && self.members.isDisjoint(with: other.members)
-  }
-
-  var description: String {
-    self.id.map { "cluster \($0)" } ?? "the cluster of \(self.members.sorted().joined(separator: ", "))"
-  }
-}
-
 /// Remembers the first cluster that answers. Clients that share a pin talk to no other cluster from then on.
 package final class ClusterPin: Sendable {
   /// Clients that are made within this scope share the pin, as those of one command must.
   @TaskLocal package static var current: ClusterPin?
 
-  private let identity: Mutex<ClusterIdentity>
+  private let pinned: Mutex<String?>
 
-  package init(id: String? = nil) { self.identity = Mutex(ClusterIdentity(id: id)) }
+  package init(id: String? = nil) { self.pinned = Mutex(id) }
 
-  var id: String? { self.identity.withLock { $0.id } }
+  var id: String? { self.pinned.withLock { $0 } }
 
+  /// - Parameters:
+  ///   - found: the ID of a node's cluster; `nil` if the node names none.
+  ///   - hasMembers: whether the node knows the members. Only such a node sets the pin.
   /// - Throws: an error whose cause is ``UnexpectedCluster``.
-  func admit(_ found: ClusterIdentity) throws(RPCError) {
-    try self.identity.withLock { pinned throws(RPCError) in
-      guard !pinned.contradicts(found) else {
-        let message = "it belongs to \(found), not to \(pinned)"
+  func admit(_ found: String?, hasMembers: Bool) throws(RPCError) {
+    guard let found else { return }
+    try self.pinned.withLock { pinned throws(RPCError) in
+      if let id = pinned, id != found {
+        let message = "it belongs to cluster \(found), not to cluster \(id)"
         throw RPCError(code: .failedPrecondition, message: message, cause: UnexpectedCluster())
       }
-      if !found.members.isEmpty { pinned = ClusterIdentity(id: pinned.id ?? found.id, members: found.members) }
+      if hasMembers { pinned = found }
     }
   }
 }

@@ -60,9 +60,10 @@ extension ProgLogError {
     case .unavailable:
       self = .unavailable(address: address, cause: Self.rootCause(of: error))
     default:
+      let advice = error.code == .unimplemented ? ": it runs an older release, so upgrade all servers" : ""
       self = .server(
         ServerError(
-          code: Self.name(of: error.code), message: error.message, reason: info?.reason,
+          code: Self.name(of: error.code), message: error.message + advice, reason: info?.reason,
           metadata: info?.metadata ?? [:]))
     }
   }

@@ -8,7 +8,7 @@ struct UserAgentInterceptor: ClientInterceptor {
     next: @concurrent (StreamingClientRequest<Input>, ClientContext) async throws -> StreamingClientResponse<Output>
   ) async throws -> StreamingClientResponse<Output> {
     var request = request
-    // Members forward no call with the plain name. The name is the only switch that release 0.4.0 has for this client.
+    // Members forward no call with the plain name.
     let name = CallTracker.current?.allowsForwarding == true ? "proglog-swift (forwarding)" : "proglog-swift"
     request.metadata.addString(name, forKey: "user-agent")
     return try await next(request, context)

@@ -50,9 +50,7 @@ enum RecordSource: Sendable, Hashable {
       case .time(let time): request.timeMilliseconds = time.sinceEpoch(in: 1_000)
       }
       let message = request
-      let found = try await ProgLogError.explainingMissingTopics {
-        try await node.topics.findOffset(message, options: options)
-      }
+      let found = try await node.topics.findOffset(message, options: options)
       (offset, start, end) = (found.offset, found.startOffset, found.endOffset)
     }
     guard start <= end else {

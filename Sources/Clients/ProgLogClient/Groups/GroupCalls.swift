@@ -115,17 +115,6 @@ struct GroupCalls: Sendable {
   private func call<Response: Sendable>(
     isTimed: Bool = true, _ call: @escaping @Sendable (Node, CallOptions) async throws -> Response
   ) async throws -> Response {
-    try await self.client.routed(.leader, isTimed: isTimed) { node, options in
-      do {
-        return try await call(node, options)
-      } catch let error as RPCError where error.code == .unimplemented {
-        throw ProgLogError.server(
-          ProgLogError.ServerError(
-            code: ProgLogError.name(of: error.code),
-            message:
-              "\(node.address) runs a release in which only Kafka's clients can join a group: upgrade all servers",
-            reason: nil, metadata: [:]))
-      }
-    }
+    try await self.client.routed(.leader, isTimed: isTimed, call)
   }
 }

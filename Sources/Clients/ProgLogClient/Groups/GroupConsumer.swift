@@ -39,7 +39,7 @@ public final class GroupConsumer: AsyncSequence, Sendable {
   public func commit() async throws { try await self.session.commit() }
 
   /// Appends what the program has made of the last record or batch, and commits that record or batch in the same step: so each
-  /// has its effect exactly once. Call it at most once for each. Needs cluster version 3.
+  /// has its effect exactly once. Call it at most once for each.
   ///
   /// - Throws: as ``ProgLogClient/append(_:)`` and ``commit()``. Let the error end the loop: the next consumer then starts
   ///   after the last append that was made. A loop that goes on counts the records as processed.

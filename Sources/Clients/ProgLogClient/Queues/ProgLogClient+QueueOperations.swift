@@ -2,7 +2,7 @@ import GRPCCore
 import ProgLogAPI
 import SwiftProtobuf
 
-/// Looks after a queue while its workers go on. Release 0.3.0 of the servers has none of these calls.
+/// Looks after a queue while its workers go on.
 extension ProgLogClient {
   /// A step may look for jobs in object storage for this long.
   private static let longestRedriveStep = Duration.seconds(10)
@@ -34,8 +34,7 @@ extension ProgLogClient {
       try await self.callQueues { [request] in try await $0.queueAdministration.listJobs(request, options: $1) })
   }
 
-  /// Drops the jobs that wait for a worker or a retry, and before cluster version 5 also the locked ones. Jobs that are produced
-  /// during the call may be among them.
+  /// Drops the jobs that wait for a worker or a retry. Jobs that are produced during the call may be among them.
   ///
   /// - Returns: the number of offsets that were dropped.
   /// - Throws: as ``describeQueue(_:)``.

@@ -2,7 +2,7 @@ import GRPCCore
 import ProgLogAPI
 import SwiftProtobuf
 
-/// Creates, describes and deletes queues. They need cluster version 4.
+/// Creates, describes and deletes queues.
 extension ProgLogClient {
   /// Creates a queue, or adds the topics and the settings to the one that exists.
   ///
@@ -99,22 +99,7 @@ extension ProgLogClient {
     wait: Duration = .zero, onLostAnswer: () -> Void = {},
     _ call: @escaping @Sendable (Node, CallOptions) async throws -> Result
   ) async throws -> Result {
-    try await self.routed(.leader, wait: wait, onLostAnswer: onLostAnswer) { node, options in
-      try await ProgLogError.explainingMissingQueues { try await call(node, options) }
-    }
-  }
-}
-
-extension ProgLogError {
-  static func explainingMissingQueues<Result>(_ call: () async throws -> Result) async throws -> Result {
-    do { return try await call() } catch let error as RPCError where error.code == .unimplemented {
-      throw ProgLogError.server(
-        ServerError(
-          code: self.name(of: error.code),
-          message:
-            "its release has no queues or settings of groups, or lacks this call: upgrade all servers, then run 'logctl cluster upgrade'",
-          reason: nil, metadata: [:]))
-    }
+    try await self.routed(.leader, wait: wait, onLostAnswer: onLostAnswer, call)
   }
 }
 

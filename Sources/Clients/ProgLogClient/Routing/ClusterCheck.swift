@@ -1,4 +1,3 @@
-import Certificates
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import GRPCProtobuf
@@ -7,8 +6,8 @@ import Synchronization
 
 /// Keeps the calls of one gRPC client within the pinned cluster.
 ///
-/// Each call names the cluster, so that the node of another one refuses it. Release 0.4.0 does not refuse, and gRPC reconnects
-/// without notice. So the first call on each TCP connection also waits until the node has said which cluster it is in.
+/// Each call names the cluster, so that the node of another one refuses it. The first call on each TCP connection also
+/// waits until the node has said which cluster it is in, which is how the pin learns the ID.
 ///
 /// A call that may be forwarded also waits until the leader has answered by that way. A leader that hangs looks like
 /// one that is out of reach, and a member would pass the call on to it all the same, with an unknown outcome.
@@ -29,19 +28,17 @@ final class ClusterCheck: ClientInterceptor {
   @TaskLocal private static var isChecking = false
 
   private let pin: ClusterPin
-  private let tls: ServerTLS?
   private let state = Mutex(State())
 
-  private init(pin: ClusterPin, tls: ServerTLS?) {
+  private init(pin: ClusterPin) {
     self.pin = pin
-    self.tls = tls
   }
 
   /// The check runs before `interceptors`, so a call that it stops counts as not sent.
   static func connection(
     over transport: ServerTransport, pin: ClusterPin, interceptors: [any ClientInterceptor]
   ) -> (connection: Node.Connection, check: ClusterCheck) {
-    let check = ClusterCheck(pin: pin, tls: transport.tls)
+    let check = ClusterCheck(pin: pin)
     let connection = GRPCClient(transport: transport.http2, interceptors: [check] + interceptors)
     check.state.withLock { $0.connection = connection }
     return (connection, check)
@@ -71,7 +68,7 @@ final class ClusterCheck: ClientInterceptor {
 
   private func isVerified(_ socket: String?) -> Bool { self.state.withLock { $0.verifiedSocket == socket } }
 
-  /// Sends a stream without records. Release 0.4.0 forwards that too, and it needs no right and changes nothing.
+  /// Sends a stream without records. It needs no right and changes nothing.
   private func awaitLeader(on socket: String) async throws {
     let now = ContinuousClock.now
     let (connection, last) = self.state.withLock { ($0.connection, $0.leaderCheck) }
@@ -85,8 +82,6 @@ final class ClusterCheck: ClientInterceptor {
           for try await _ in $0.messages {}
         }
       }
-    } catch let error as RPCError where error.code == .unimplemented {
-      // A release without topics forwards nothing.
     } catch let error as RPCError where ProgLogError.info(of: error)?.reason == LogReason.leadershipLost.rawValue {
       throw RPCError(code: .unavailable, message: "it has lost its leader: try again")
     }
@@ -113,28 +108,12 @@ final class ClusterCheck: ClientInterceptor {
     let servers = try response.message.servers.map {
       ClusterServer(id: $0.id, address: $0.rpcAddr, isLeader: $0.isLeader)
     }
+    let id = Array(response.metadata[stringValues: Destination.clusterKey]).first
+    try self.pin.admit(id, hasMembers: !servers.isEmpty)
     let socket = tracker.socket
-    var id = Array(response.metadata[stringValues: Destination.clusterKey]).first
-    if id == nil, !servers.isEmpty, !self.isVerified(socket) {
-      id = try await self.clusterIDInStatus(connection, options)
-      guard tracker.socket == socket else { throw Self.reconnected }
-    }
-    try self.pin.admit(ClusterIdentity(id: id, members: Set(servers.map(\.id))))
     // A node in no cluster may yet join another one.
     if !servers.isEmpty { self.state.withLock { $0.verifiedSocket = socket } }
     return servers
-  }
-
-  /// Release 0.4.0 has the ID only in its status. A caller that may lack the right does not ask, because denials raise alerts.
-  private func clusterIDInStatus(_ connection: Node.Connection, _ options: CallOptions) async throws -> String? {
-    let role = self.tls?.identity?.chain.first.flatMap { try? CertificateIdentity($0).role }
-    guard self.tls == nil || role == .admin else { return nil }
-    do {
-      let status = try await Proglog_Admin_V1_Admin.Client(wrapping: connection).getStatus(.init(), options: options)
-      return status.clusterID.isEmpty ? nil : status.clusterID
-    } catch let error as RPCError where error.code == .unimplemented || error.code == .permissionDenied {
-      return nil
-    }
   }
 }
 

@@ -24,7 +24,7 @@ package struct GroupLag: Sendable {
     self.partition = Int(message.partition)
     self.committed = isCommitted ? message.offset : nil
     self.end = message.endOffset
-    // During a rolling upgrade, the leader may not count it.
+    // A leader of release 0.6.0 does not count it.
     let unread = isCommitted ? message.endOffset - min(message.offset, message.endOffset) : nil
     self.records = message.hasLag ? min(message.lag, message.endOffset) : unread
     self.lost = min(message.lost, self.records ?? 0)

@@ -64,12 +64,10 @@ extension PartitionPosition: ReadPosition {
     _ body: @escaping @Sendable (RPCAsyncSequence<PartitionMessage, any Error>) async throws -> Void
   ) async throws {
     let request = self.request(maximumBytes: maximumBytes)
-    try await ProgLogError.explainingMissingTopics {
-      try await node.connection.serverStreaming(
-        request: ClientRequest(message: request), descriptor: Log_V2_Log.Method.ConsumeStream.descriptor,
-        serializer: ProtobufSerializer<Log_V2_ConsumeRequest>(),
-        deserializer: PartitionMessage.Deserializer(source: self.source), options: options
-      ) { try await body($0.messages) }
-    }
+    try await node.connection.serverStreaming(
+      request: ClientRequest(message: request), descriptor: Log_V2_Log.Method.ConsumeStream.descriptor,
+      serializer: ProtobufSerializer<Log_V2_ConsumeRequest>(),
+      deserializer: PartitionMessage.Deserializer(source: self.source), options: options
+    ) { try await body($0.messages) }
   }
 }

@@ -19,7 +19,7 @@ extension ProgLogClient {
     try await self.append(partitions, commit: nil)
   }
 
-  /// The same, and in the same step commits the offsets of a group without members. Needs cluster version 3.
+  /// The same, and in the same step commits the offsets of a group without members.
   @discardableResult
   package func append(
     _ partitions: [PartitionAppend], committing positions: [GroupPosition], group: String
@@ -37,15 +37,7 @@ extension ProgLogClient {
     let records = partitions.reduce(0) { $0 + $1.records.count }
     do {
       return try await self.routed(.leader, appends: records, isRepeatable: false) { [request] node, options in
-        do {
-          return try Self.ranges(at: try await node.topics.append(request, options: options).offsets, of: partitions)
-        } catch let error as RPCError where error.code == .unimplemented {
-          throw ProgLogError.server(
-            ProgLogError.ServerError(
-              code: ProgLogError.name(of: error.code),
-              message: "\(node.address) runs a release without conditional appends: upgrade all servers", reason: nil,
-              metadata: [:]))
-        }
+        try Self.ranges(at: try await node.topics.append(request, options: options).offsets, of: partitions)
       }
     } catch ProgLogError.server(let refusal) where refusal.reason == LogReason.unexpectedEnd.rawValue {
       throw UnexpectedEndError(refusal, of: partitions) ?? ProgLogError.server(refusal)

@@ -33,7 +33,7 @@ extension ProgLogClient {
       $0.offsets = Dictionary(offsets.map { (UInt32(exactly: $0) ?? .max, $1) }) { $1 }
     }
     _ = try await self.routed(.leader, appends: 0) { node, options in
-      try await ProgLogError.explainingMissingTopics { try await node.groups.commitOffsets(request, options: options) }
+      try await node.groups.commitOffsets(request, options: options)
     }
   }
 
@@ -51,16 +51,14 @@ extension ProgLogClient {
   package func groups(named name: String? = nil) async throws -> [Proglog_Admin_V1_Group] {
     let request = Proglog_Admin_V1_ListGroupsRequest.with { if let name { $0.name = name } }
     return try await self.routed(.leader) { node, options in
-      try await ProgLogError.explainingMissingTopics {
-        try await node.groups.listGroups(request, options: options).groups
-      }
+      try await node.groups.listGroups(request, options: options).groups
     }
   }
 
   package func deleteGroup(_ name: String) async throws {
     let request = Proglog_Admin_V1_DeleteGroupRequest.with { $0.name = name }
     _ = try await self.routed(.leader, appends: 0) { node, options in
-      try await ProgLogError.explainingMissingTopics { try await node.groups.deleteGroup(request, options: options) }
+      try await node.groups.deleteGroup(request, options: options)
     }
   }
 }

@@ -43,9 +43,7 @@ extension ProgLogClient {
     return try await self.numbered(records.count, in: place) { producer, sequence in
       let appending = TopicAppendRequest(records, to: place, by: producer, sequence: sequence)
       return try await self.routed(.leader, appends: records.count) { node, options in
-        let response = try await ProgLogError.explainingMissingTopics {
-          try await node.topics.produce(appending.request, options: options)
-        }
+        let response = try await node.topics.produce(appending.request, options: options)
         return try TopicAppendRequest.offsets(in: response, records: records.count, partition: partition)
       }
     }

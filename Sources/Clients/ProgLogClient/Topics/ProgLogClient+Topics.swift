@@ -19,7 +19,7 @@ extension ProgLogClient {
 
   /// As ``topics(_:)``, with ``TopicDescription/keptBytes`` and ``TopicDescription/traffic``, and with the topic `log` first.
   ///
-  /// The server measures its disk for this. One of an earlier release answers as it does to ``topics(_:)``.
+  /// The server measures its disk for this.
   ///
   /// - Throws: as ``topics(_:)``.
   public func topicsWithUsage(_ names: [String] = []) async throws -> [TopicDescription] {
@@ -32,9 +32,7 @@ extension ProgLogClient {
     request.withUsage = withUsage
     let message = request
     return try await self.routed(.reader) { node, options in
-      let answer = try await ProgLogError.explainingMissingTopics {
-        try await node.topicAdministration.listTopics(message, options: options)
-      }
+      let answer = try await node.topicAdministration.listTopics(message, options: options)
       return try answer.topics.map { try TopicDescription($0) }
     }
   }

@@ -254,12 +254,10 @@ extension TopicQueue: SendingQueue {
     write: @escaping @Sendable (RPCWriter<Log_V2_ProduceRequest>) async throws -> Void,
     read: @escaping @Sendable (RPCAsyncSequence<Log_V2_ProduceResponse, any Error>) async throws -> Void
   ) async throws {
-    try await ProgLogError.explainingMissingTopics {
-      try await node.topics.produceStream(options: options) {
-        try await write($0)
-      } onResponse: {
-        try await read($0.messages)
-      }
+    try await node.topics.produceStream(options: options) {
+      try await write($0)
+    } onResponse: {
+      try await read($0.messages)
     }
   }
 }

@@ -30,7 +30,7 @@ export function queuesView({ signal }) {
     ...figureColumns,
   ], (queue) => queue.name);
   const content = (all) => {
-    if (all.length === 0) return empty("No queues", "There are none that you may see. From cluster version 4 on, ", h("code", null, "logctl queues create"), " makes one.");
+    if (all.length === 0) return empty("No queues", "There are none that you may see. ", h("code", null, "logctl queues create"), " makes one.");
     const matching = filtered(all);
     return [filterBox("Filter queues"), matching.length > 0 ? list(matching) : empty("No queue matches the filter")];
   };

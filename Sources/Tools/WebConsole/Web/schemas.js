@@ -16,7 +16,7 @@ export function schemasView({ known, signal }) {
   ], ({ name }) => name);
   function content(names) {
     if (names.length === 0) {
-      return empty("No schemas", "There is no subject that you may see. From cluster version 5 on, ",
+      return empty("No schemas", "There is no subject that you may see. ",
         h("code", null, "logctl schemas register TOPIC-value FILE"), " adds one.");
     }
     const topics = new Set(known.topics.value?.map(({ name }) => name));

@@ -96,7 +96,7 @@ export function topicsView({ known }) {
   };
 }
 
-/** For servers of an earlier release, and for callers who may not see all settings. */
+/** For callers who may not see all settings. */
 function basicSettings(topic) {
   const own = (value, write, otherwise) => (value == null ? h("span", { class: "faint" }, otherwise) : limit(value, write));
   return h("div", { class: "card padded" }, facts([
@@ -146,8 +146,8 @@ function details(name, known, signal) {
       plot("Size", "per server", [["kept", samples(`keptBytes ${summary.id}`)]], { kind: units.bytes })),
     section("Groups", shown(known.groups, readers)),
     section("Settings",
-      removal.value?.[0] && explanation(removal.value[0]),
-      shown(settings, (rows) => (rows.length > 0 ? allSettings(rows) : basicSettings(summary))),
+      removal.value && explanation(removal.value),
+      shown(settings, allSettings),
       settings.error?.isDenial && basicSettings(summary),
       name !== "log" && h("div", null, button("Preview a change", () => previewSettings(name))),
       h("small", null, "ID ", h("code", null, summary.id), summary.owner && ` · owned by ${format.visible(summary.owner)}`)),
