@@ -75,8 +75,8 @@ struct QueueNotesTests {
 
   @Test func theFirstJobWithAnOpenLetterFollowsRedrivesTrimsAndResets() {
     let jobOfLetter: [UInt64] = [7, 3, 9, 5]
-    let steps: [(redriven: UInt64, jobStart: UInt64, floor: UInt64, reads: Int)] = [
-      (0, 0, 3, 4), (0, 3, 3, 0), (2, 3, 5, 2), (2, 6, 9, 0), (4, 6, 20, 0), (0, 6, 7, 4),
+    let steps: [(redriven: UInt64, jobStart: UInt64, first: UInt64?, reads: Int)] = [
+      (0, 0, 3, 4), (0, 3, 3, 0), (2, 3, 5, 2), (2, 6, 9, 0), (4, 6, nil, 0), (0, 6, 7, 4),
     ]
     var open = OpenLetters()
     for step in steps {
@@ -87,8 +87,7 @@ struct QueueNotesTests {
         open.finishRead(of: letters, before: letter.advanced(by: 1))
         reads += 1
       }
-      let review = open.review(of: jobs, QueueProgress(start: Offset(20)), from: Offset(step.jobStart))
-      #expect(review.floor == Offset(step.floor))
+      #expect(open.jobs(in: jobs).first(from: Offset(step.jobStart))?.lowerBound.rawValue == step.first)
       #expect(reads == step.reads)
     }
   }

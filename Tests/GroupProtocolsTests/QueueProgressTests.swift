@@ -35,14 +35,9 @@ struct QueueProgressTests {
       #expect(requeued.map { Int($0.rawValue) } == chosen.filter { found[$0] == nil })
       var expected = progress.unfinished
       for offset in requeued { expected.insert(UnfinishedRange(Range(only: offset))) }
-      let (start, steps) = progress.requeuing(requeued, at: .distantPast)
-      var restated = QueueProgress(start: start)
-      for step in steps { restated.apply(step, at: .distantPast) }
-      #expect(restated.unfinished == expected)
       var marked = progress
       marked.mark(OffsetSet(chosen.map { Range(only: Offset(UInt64($0))) }), as: .requeued)
       #expect(marked.unfinished == expected)
-      #expect(restated.next == progress.next && restated.totals == QueueProgress.Totals())
     }
   }
 }

@@ -87,18 +87,29 @@ private final class Leader {
   }
 
   func requeue(_ numbers: UInt64...) {
-    let (start, steps) = table.requeuing(numbers.map { Offset($0) }, at: time)
-    table = QueueProgress(start: start)
-    for step in steps { table.apply(step, at: time) }
+    table.mark(OffsetSet(numbers.map { Range(only: Offset($0)) }), as: .requeued)
     core.requeued(numbers.map { Offset($0) })
   }
 
-  func failOver(clockSkew: Int64 = 0) {
-    let former = core
-    defer {
-      core.writesLocks = former.writesLocks
-      core.writesKeyHashes = former.writesKeyHashes
+  /// Leaves the deliveries in the table as cluster version 4 wrote them: counted, but without their locks.
+  func removeStoredLocks() {
+    for range in table.unfinished where range.state.holder != nil {
+      table.apply(QueueStep(range.offsets, .unfinished(.init(deliveries: range.state.deliveries))), at: time)
     }
+  }
+
+  /// Leaves the locks in the table as cluster version 5 wrote them: with a short tag of the key in their durations.
+  func shortenStoredTags() {
+    for range in table.unfinished where range.state.keyHash != 0 {
+      var state = range.state
+      let tag: UInt32 = state.keyHash == 1 ? 1 : 2 + UInt32(state.keyHash % 998)
+      state.backoffMilliseconds = (state.backoffMilliseconds / 1000 + 1) * 1000 + tag
+      state.keyHash = 0
+      table.apply(QueueStep(range.offsets, .unfinished(state)), at: time)
+    }
+  }
+
+  func failOver(clockSkew: Int64 = 0) {
     history?.run(until: time)
     clockError += clockSkew
     history?.resume(at: time, hold: nil)
@@ -167,6 +178,7 @@ struct SharePartitionTests {
     leader.acknowledge(0..<1, .release(delayMilliseconds: 1000))
     leader.acknowledge(1..<2)
     leader.wait(400)
+    leader.removeStoredLocks()
     leader.failOver(clockSkew: skew)
     leader.wait(remaining - 1)
     #expect(leader.receive() == "2..<3#2 3..<10#1")
@@ -178,6 +190,7 @@ struct SharePartitionTests {
     let leader = Leader([.deliveryLimit: "3", .deadLetterTopic: "dead"])
     for expected in ["0..<10#1", "0..<10#2", "0..<1#3"] {
       #expect(leader.receive() == expected)
+      leader.removeStoredLocks()
       leader.failOver()
     }
     #expect(
@@ -193,6 +206,7 @@ struct SharePartitionTests {
     leader.release(0..<1)
     #expect(leader.receive() == "0..<1#2 5..<6#1")
     leader.acknowledge(0..<1, .reject)
+    leader.removeStoredLocks()
     leader.failOver()
     #expect(leader.receive() == "5..<6#2")
     leader.write(leader.core.finishRetired(offsets(0..<1), as: .deadLetter))
@@ -244,7 +258,6 @@ struct SharePartitionTests {
   @Test(arguments: [(0, 50_000), (-86_400_000, 60_000)] as [(Int64, Int64)])
   func aRenewedLockOutlastsItsLeaderAndDoesNotCountIfItRunsOut(skew: Int64, remaining: Int64) {
     let leader = Leader([.lockDuration: "60000", .deliveryLimit: "1"])
-    leader.core.writesLocks = true
     leader.receive()
     leader.wait(50_000)
     leader.acknowledge(0..<10, .renew)
@@ -262,7 +275,6 @@ struct SharePartitionTests {
 
   @Test func aLateRenewalDoesNotUndoAnAcknowledgement() {
     let leader = Leader([.deadLetterTopic: "dead"])
-    leader.core.writesLocks = true
     leader.receive(1)
     let renewal = leader.core.acknowledge(offsets(0..<1), .renew, by: WorkerID(rawValue: 1), at: leader.now)
     leader.acknowledge(0..<1, .reject)
@@ -270,14 +282,14 @@ struct SharePartitionTests {
     #expect(leader.table.unfinished.first?.state == .init(deliveries: 1, retirement: .rejected))
   }
 
-  @Test(arguments: [false, true])
-  func anInheritedLockKeepsItsKey(isCompacted: Bool) {
+  @Test(arguments: [false, true], [false, true])
+  func anInheritedLockKeepsItsKey(isCompacted: Bool, isFromVersion5: Bool) {
     let leader = Leader([.keyOrder: "true"])
-    leader.core.writesLocks = true
     leader.keys = "aaaaaaaaaa"
     leader.receive()
     leader.acknowledge(0..<1)
     #expect(leader.receive() == "1..<2#1")
+    if isFromVersion5 { leader.shortenStoredTags() }
     leader.requeue(0)
     if isCompacted { leader.layout.runs = [offsets(9..<10)] }
     leader.failOver()
@@ -286,33 +298,33 @@ struct SharePartitionTests {
     #expect(leader.receive(by: 2) == (isCompacted ? "9..<10#1" : "0..<1#1"))
   }
 
-  @Test(arguments: [false, true])
-  func aRunningJobWhoseRecordIsGoneHoldsUpOnlyItsKey(isTrimmed: Bool) {
+  @Test(arguments: [false, true], [false, true])
+  func aRunningJobWhoseRecordIsGoneHoldsUpOnlyItsKey(isTrimmed: Bool, isFromVersion5: Bool) {
     let leader = Leader([.keyOrder: "true"])
-    leader.core.writesLocks = true
     leader.keys = "a-abcaaaaa"
     leader.receive(2)
+    if isFromVersion5 { leader.shortenStoredTags() }
     leader.layout.runs = [offsets(2..<10)]
     for expected in ["3..<4#1", "4..<5#1", ""] {
       leader.failOver()
       leader.wait(1234, start: isTrimmed ? 2 : 0)
       leader.acknowledge(0..<2, .renew)
       leader.wait(567)
-      leader.requeue()
       #expect(leader.receive(1, by: 2) == expected)
     }
     leader.acknowledge(0..<1)
     #expect(leader.receive() == "2..<3#1")
   }
 
-  @Test(arguments: [ClusterVersion.version5, .version6])
-  func aLockKeepsItsKeyWhenItsDurationChangesInVersion6(grantedIn version: ClusterVersion) {
+  @Test(arguments: [false, true])
+  func aLockKeepsItsKeyWhenItsDurationChanges(isFromVersion5: Bool) {
     let leader = Leader([.keyOrder: "true"])
-    leader.core.note(version)
     leader.keys = "aabaaaaaaa"
     leader.receive(1)
-    leader.core.note(.version6)
-    if version == .version5 { leader.acknowledge(0..<1, .renew) }
+    if isFromVersion5 {
+      leader.shortenStoredTags()
+      leader.acknowledge(0..<1, .renew)
+    }
     leader.core.settings = GroupSettings([
       GroupSetting.keyOrder.rawValue: "true", GroupSetting.lockDuration.rawValue: "99000",
     ])
@@ -325,7 +337,6 @@ struct SharePartitionTests {
 
   @Test func aLockThatTellsNothingOfItsKeyHoldsUpAllAndIsNamed() {
     let leader = Leader()
-    leader.core.writesLocks = true
     leader.keys = "abaaaaaaaa"
     leader.receive(1)
     leader.core.settings = GroupSettings([GroupSetting.keyOrder.rawValue: "true"])
@@ -337,17 +348,6 @@ struct SharePartitionTests {
     }
     leader.acknowledge(0..<1)
     #expect(leader.receive() == "1..<3#1")
-  }
-
-  @Test func aRenewalStoresALockFromBeforeTheTableHadLocks() {
-    let leader = Leader()
-    leader.receive()
-    leader.core.writesLocks = true
-    leader.acknowledge(0..<4, .renew)
-    #expect(leader.core.backoffCount == 0)
-    leader.failOver()
-    #expect(leader.holds(0..<4))
-    #expect(leader.receive(by: 2) == "4..<10#2")
   }
 
   @Test func aFailingBatchIsHalvedFromHalfTheLimitOn() {
@@ -443,7 +443,6 @@ struct SharePartitionTests {
     let leader = Leader([.lockDuration: "\(2 * hour)"])
     leader.history = ClockHistory()
     leader.wait(1000 * hour)
-    leader.core.writesLocks = true
     leader.receive()
     leader.acknowledge(0..<1, .release(delayMilliseconds: UInt32(2 * hour)))
     leader.wait(hour)

@@ -4,8 +4,8 @@ import ReplicatedState
 enum KeyTag: Hashable, Sendable {
   /// The value of ``UnfinishedRange/State/keyHash``.
   case full(UInt64)
-  /// Cluster version 5 has no field for a hash. So a lock is stored with its duration raised to the next second, and with
-  /// this as the milliseconds. A leader that knows no tags merely inherits a lock that is up to two seconds longer.
+  /// Cluster version 5 had no field for a hash. It stored a lock with its duration raised to the next second, and with
+  /// this as the milliseconds.
   case short(UInt32)
 
   /// A short tag is less than this, the milliseconds of a second.

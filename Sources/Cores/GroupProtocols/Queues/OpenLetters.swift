@@ -46,18 +46,4 @@ package struct OpenLetters: Sendable {
   }
 
   package func jobs(in number: PartitionNumber) -> OffsetSet { jobs[number] ?? OffsetSet() }
-
-  /// Returns the results as the notes of cluster versions 4 and 5 have them.
-  ///
-  /// - Parameters:
-  ///   - progress: the queue's progress at the time of the last update.
-  ///   - start: the first offset that the partition still has.
-  package func review(of number: PartitionNumber, _ progress: QueueProgress, from start: Offset) -> QueueNotes.Review {
-    let first = jobs(in: number).first(from: start)?.lowerBound
-    var review = QueueNotes.Review()
-    review.letterCount = progress.totals.deadLetters
-    review.floor = min(progress.start, first ?? progress.start)
-    review.hasLetter = first != nil
-    return review
-  }
 }

@@ -13,8 +13,6 @@ struct RecordLocks: Sendable {
     /// Whether the server has lost touch with the worker since the lock began, as by a change of leader. The worker may never have got
     /// the records, or be unable to acknowledge them. So the delivery does not count if the lock runs out.
     var isInterrupted = false
-    /// Whether the delivery wrote the lock to the table, which it does from cluster version 5.
-    var isStored = true
 
     fileprivate func with(_ offsets: Range<Offset>) -> Lock {
       var part = self

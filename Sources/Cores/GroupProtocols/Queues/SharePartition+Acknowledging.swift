@@ -39,16 +39,13 @@ extension SharePartition {
         postpone($0, milliseconds: delay ?? settings.backoffMilliseconds(after: $0.deliveries))
       }
     case .reject: return locks.remove(offsets, of: worker).map { retire($0, .rejected) }
-    case .renew:
-      let renewed = restartLocks(offsets, of: worker, at: now)
-      return writesLocks ? renewed.flatMap(renewing) : []
+    case .renew: return restartLocks(offsets, of: worker, at: now).flatMap(renewing)
     }
   }
 
   private func renewing(_ lock: RecordLocks.Lock) -> [Transition] {
     // A lock lacks its hash if it was granted before key order was switched on, or before cluster version 6.
-    let mayLackHash = writesKeyHashes && settings.hasKeyOrder
-    guard lock.isStored, !mayLackHash else { return storing(lock, from: .renewal) }
+    guard !settings.hasKeyOrder else { return storing(lock, from: .renewal) }
     return storedLocks(of: lock.offsets).map { offsets, milliseconds, _ in
       Transition(step: QueueStep(offsets, .renewed(lock.worker, milliseconds: milliseconds)), origin: .renewal)
     }

@@ -126,11 +126,9 @@ extension SharePartition {
 
   private mutating func lock(_ range: UnfinishedRange, for worker: WorkerID) -> [Transition] {
     let lock = RecordLocks.Lock(
-      worker: worker, offsets: range.offsets, deliveries: range.state.deliveries, deadline: .distantFuture,
-      isStored: writesLocks)
+      worker: worker, offsets: range.offsets, deliveries: range.state.deliveries, deadline: .distantFuture)
     locks.insert(lock)
-    if writesLocks { return storing(lock, from: .delivery(lock)) }
-    return [transition(range.offsets, to: .unfinished(range.state), from: .delivery(lock))]
+    return storing(lock, from: .delivery(lock))
   }
 
   /// A record that kills its workers must not take its neighbors to the dead letters. So as in Kafka, each failure from half the

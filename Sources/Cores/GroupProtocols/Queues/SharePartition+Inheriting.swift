@@ -49,7 +49,7 @@ extension SharePartition {
       guard unknownKeys.untagged.first(from: offset)?.offsets.lowerBound != offset else {
         return (Range(only: offset), settings.lockMilliseconds, 0)
       }
-      let tag = unknownKeys.tags[offset] ?? KeyTag(order.key(at: offset), isFull: writesKeyHashes)
+      let tag = unknownKeys.tags[offset] ?? KeyTag(order.key(at: offset), isFull: true)
       return (Range(only: offset), tag.storedMilliseconds(settings), tag.storedHash)
     }
   }

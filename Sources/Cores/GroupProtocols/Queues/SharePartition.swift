@@ -31,10 +31,6 @@ package struct SharePartition: Sendable {
 
   /// Key order and isolation cannot change: the shell loads the partition anew for that.
   package var settings: GroupSettings
-  /// Whether the cluster's version has locks in the log.
-  package var writesLocks = false
-  /// Whether those locks have a field for the hash of a key.
-  package var writesKeyHashes = false
   /// The first offset that this value knows nothing of.
   package internal(set) var next: Offset
   /// The unfinished records before ``next``.
@@ -83,11 +79,6 @@ package struct SharePartition: Sendable {
         restore(range)
       }
     }
-  }
-
-  package mutating func note(_ version: ClusterVersion) {
-    writesLocks = version.has(.lastingLocks)
-    writesKeyHashes = version.has(.keyHashesInLocks)
   }
 
   package var lockedCount: Int { locks.recordCount + reservedLocks }

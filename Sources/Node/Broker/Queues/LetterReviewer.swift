@@ -21,8 +21,6 @@ final class LetterReviewer {
   /// Whether a job was requeued during this review. It may have a new letter by the end.
   var hasMissedRequeue = false
   private var openLetters = OpenLetters()
-  /// The first letter of each partition that was not sent back, which is not read again until it is.
-  var unsent: [PartitionNumber: (offset: Offset, queue: String?)] = [:]
   /// The reason why the last review has failed.
   private(set) var failure: BrokerError?
 
@@ -70,19 +68,15 @@ final class LetterReviewer {
     let notes = QueueNotes(group.settings)
     let started = coordinator.topics(of: group)
     let live = started.filter { $0.deletedAt == nil }
-    if coordinator.tracksKeptOffsets {
-      let noted = live.flatMap(\.partitions).filter { group.partitions[$0].map { $0.kept == nil } == true }
-      guard noted.isEmpty else { return replaceNotes(of: noted, pass) }
-    }
+    let noted = live.flatMap(\.partitions).filter { group.partitions[$0].map { $0.kept == nil } == true }
+    guard noted.isEmpty else { return replaceNotes(of: noted, pass) }
     let followed = live.filter(\.settings.followsQueues).flatMap(\.partitions).filter { group.partitions[$0] != nil }
     // An earlier release's queue gets its notes at once, because they depend on the retention that it has had.
     let lacksNotes = started.contains { notes.authorities[$0.partitions[0]] == nil }
     guard !followed.isEmpty || lacksNotes else { return finish(nil, pass) }
     for number in followed {
-      guard let progress = group.partitions[number] else { continue }
-      if progress.kept.map({ !$0.lettered.isEmpty }) ?? (progress.totals.deadLetters > 0) {
-        pass.failed[number] = progress
-      }
+      guard let progress = group.partitions[number], progress.kept?.lettered.isEmpty == false else { continue }
+      pass.failed[number] = progress
     }
     let target = GroupSettings(group.settings).deadLetterTopic
     let current = target.flatMap(topics.catalogTopic(named:)).map { [$0.partitions[0]] } ?? []
@@ -93,14 +87,11 @@ final class LetterReviewer {
     if letterTopics.contains(where: { $0.deletedAt != nil }) { pass.failed = [:] }
     openLetters.update(
       sources: pass.failed.isEmpty ? [:] : pass.openLetters(in: letterTopics, of: name), partitions: followed)
-    findOpenLetters(pass) { [self, pass] in
-      guard !coordinator.tracksKeptOffsets else { return freeJobs(pass) }
-      writeNotes(of: followed, openLetters, pass)
-    }
+    findOpenLetters(pass)
   }
 
-  private func findOpenLetters(_ pass: Pass, then next: @escaping () -> Void) {
-    guard let (source, offsets) = openLetters.nextRead else { return next() }
+  private func findOpenLetters(_ pass: Pass) {
+    guard let (source, offsets) = openLetters.nextRead else { return freeJobs(pass) }
     read(offsets, of: source, pass) { [self] items, end in
       for item in items {
         guard let letter = DeadLetter(item.record, queue: name), let job = letter.offset,
@@ -109,7 +100,7 @@ final class LetterReviewer {
         openLetters.add(letter: item.offset, in: source, job: job, in: number)
       }
       openLetters.finishRead(of: source, before: end)
-      findOpenLetters(pass, then: next)
+      findOpenLetters(pass)
     }
   }
 

@@ -6,9 +6,6 @@ import ReplicatedState
 
 /// Reads and writes the ``QueueNotes``.
 extension QueueCoordinator {
-  /// Whether the cluster's version has ``KeptOffsets`` and ``QueueMark``.
-  var tracksKeptOffsets: Bool { log.clusterVersion.has(.gapsForFinishedJobs) }
-
   /// Returns the notes with all proposed changes, and with estimates for the topics that an earlier release has added.
   func notes(of name: String) -> QueueNotes {
     guard let group = stored(name) else { return QueueNotes([:]) }

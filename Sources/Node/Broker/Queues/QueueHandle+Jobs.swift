@@ -39,7 +39,7 @@ extension QueueHandle {
       jobs: Array(locked.prefix(limit) + retrying.prefix(limit)), hasMore: max(locked.count, retrying.count) > limit)
   }
 
-  /// Drops the jobs that wait for a worker or a retry. Before cluster version 5 the table knows no locks, so running jobs go too.
+  /// Drops the jobs that wait for a worker or a retry.
   ///
   /// - Parameter completion: gets the number of offsets that were dropped.
   package func purge(completion: @escaping (Result<UInt64, BrokerError>) -> Void) {

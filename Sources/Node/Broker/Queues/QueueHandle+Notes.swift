@@ -41,12 +41,11 @@ extension QueueHandle {
     // The letters that another queue has finished under a redrive's name were not sent back.
     let isImpostor =
       name.hasSuffix(GroupSettings.redriveQueue(of: "")) && self.settings[.owner] != GroupSettings.redriveOwner
-    if remembersFinished, !isImpostor, coordinator.tracksKeptOffsets {
+    if remembersFinished, !isImpostor {
       notes.rememberFinished(
         leftBy: others, in: group?.partitions ?? [:], entryBytes: log.batchLimits.maximumBatchBytes)
     }
-    let recorded = notes.record(
-      others, after: group?.partitions ?? [:], in: table, tracksNewPartitions: coordinator.tracksKeptOffsets)
+    let recorded = notes.record(others, after: group?.partitions ?? [:], in: table, tracksNewPartitions: true)
     let (result, unfinishedCount) = notes.skipFinished(in: recorded)
     notes.forgetFinished(goneFrom: table)
     try admit(unfinished: unfinishedCount)
@@ -114,7 +113,7 @@ extension QueueHandle {
 }
 
 extension GroupSettings {
-  /// Retention ignores an authority for jobs in a dead-letter topic, but a leader of release 0.5.0 would follow it.
+  /// Retention ignores an authority for jobs in a dead-letter topic, so a queue gets none there.
   func authority(in topic: TopicSettings, mayTrim: Bool) -> QueueNotes.Authority {
     guard mayTrim else { return .nothing }
     if self[.owner] == Self.redriveOwner { return .sentLetters }

@@ -18,9 +18,6 @@ package struct Requeue: Sendable {
 
 /// Sends jobs back. The caller is a worker of a second queue, on the dead-letter topic.
 extension QueueHandle {
-  /// Before cluster version 6, a requeue restates the unfinished ranges of its partition. So many take 400 KiB of the entry.
-  private static let maximumRestatedRanges = 10_000
-
   /// Acknowledges, and requeues records of another queue, in one entry. If either is refused, neither happens.
   package func acknowledge(_ verdicts: [ReceiptVerdict], requeuing requeue: Requeue, completion: @escaping Completion) {
     do throws(BrokerError) { try checkFinal(verdicts) } catch { return completion(error) }
@@ -81,33 +78,25 @@ extension QueueHandle {
     let offsets = Set(wanted).filter(progress.isFinished).sorted()
     guard !offsets.isEmpty else { return ([], []) }
     if let refusal = coordinator.quota.refuse(records: offsets.count, of: partition.queue) { throw refusal }
-    // Each range takes a long step and a short one, and half of the entry is left for the request's own records.
-    let rangeLimit = min(Self.maximumRestatedRanges, log.batchLimits.maximumBatchBytes / (3 * QueueChanges.stepBytes))
-    guard coordinator.tracksKeptOffsets || progress.unfinished.rangeCount <= rangeLimit,
-      progress.unfinished.recordCount + offsets.count <= SharePartition.maximumUnfinished
-    else {
+    guard progress.unfinished.recordCount + offsets.count <= SharePartition.maximumUnfinished else {
       throw .queue(
         .full(
           "queue \(name.debugDescription) has \(progress.unfinished.recordCount) jobs to retry in partition "
             + "\(partition.name.index) of topic \"\(partition.name.topic)\": it takes more when workers have finished some"
         ))
     }
-    if coordinator.tracksKeptOffsets {
-      return (offsets, [.mark(number, .requeued, OffsetSet(offsets.map(Range.init(only:))))])
-    }
-    let (start, steps) = progress.requeuing(offsets, at: log.quorumTime?.timestamp ?? .distantPast)
-    return (offsets, [.start([number: start], isCopied: false), .advance(number, steps)])
+    return (offsets, [.mark(number, .requeued, OffsetSet(offsets.map(Range.init(only:))))])
   }
 
-  /// The `logctl` of release 0.3.0 appends old jobs to any topic, which in a compacted one undoes later writes and deletions.
+  /// An old job that is appended to a compacted topic would undo later writes and deletions.
   func checkRedrive(_ write: ConditionalWrite) throws(BrokerError) {
     guard settings[.owner] == GroupSettings.redriveOwner else { return }
     for part in write.writes {
       guard let topic = log.topics?.topic(of: part.partition), topic.settings.needsKeys else { continue }
       throw .queue(
         .topicRefused(
-          "topic \"\(topic.name)\" is compacted, so an old job would replace the newer value of its key: "
-            + "use a logctl later than 0.3.0, without --append"))
+          "topic \"\(topic.name)\" is compacted, so an old job would replace the newer value of its key: do not append")
+      )
     }
   }
 }

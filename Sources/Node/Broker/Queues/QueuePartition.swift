@@ -54,7 +54,6 @@ final class QueuePartition {
   ) {
     (self.queue, self.name, self.reader, self.coordinator) = (queue, name, reader, coordinator)
     core = SharePartition(progress, settings: queue.settings, clock: coordinator.log.queueClock)
-    core.note(coordinator.log.clusterVersion)
     chargedRecords = core.unfinishedCount
     reader.wake = { [self] deadline in wake(at: deadline) }
   }
@@ -103,9 +102,7 @@ final class QueuePartition {
   func acknowledge(
     _ offsets: Range<Offset>, _ kind: AcknowledgementKind, by worker: WorkerID, at now: NIODeadline
   ) -> [SharePartition.Transition] {
-    // The version may have been raised since the partition was last served.
-    if kind == .renew { core.note(coordinator.log.clusterVersion) }
-    return core.acknowledge(offsets, kind, by: worker, at: now)
+    core.acknowledge(offsets, kind, by: worker, at: now)
   }
 
   /// An acknowledgement is never refused for space, but its reason may be left out.
@@ -174,7 +171,6 @@ final class QueuePartition {
     // A deleted topic may come back, and its records with the state that they have here.
     guard let extent = reader.partition.extent else { return dismissWaiters(.partitionDeleted) }
     name = coordinator.name(of: number) ?? name
-    core.note(coordinator.log.clusterVersion)
     let clock = coordinator.log.queueClock
     core.setClock(clock)
     reader.note(end: extent.end, delay: core.settings.delayMilliseconds, at: clock)
