@@ -18,12 +18,12 @@ import Testing
   /// A leader whose log has a topic with two partitions, which end at 3 and 0.
   private struct Leader {
     var context = Command.Context(
-      state: DerivedState(), committedVersion: .topics, refusal: nil, unproposedEntries: [],
+      state: DerivedState(), committedVersion: .newest, refusal: nil, unproposedEntries: [],
       hasUnproposedRecords: false, time: time, maximumEntryBytes: 1000)
     private var index: UInt64 = 0
 
-    init(_ version: ClusterVersion = .version3) throws {
-      apply(RecordBatch(clusterVersion: version))
+    init() throws {
+      apply(RecordBatch(clusterVersion: .newest))
       apply(
         .topicChange(
           .create(id: orders, name: try TopicName("orders"), partitions: 2, settings: TopicSettings()), timestamp: time)
@@ -99,16 +99,14 @@ import Testing
   }
 
   @Test func `The second of two appends at one end is refused while the first is in flight`() throws {
-    var leader = try Leader(.topics)
+    var leader = try Leader()
     #expect(try leader.append([Self.first: 1], expecting: [Self.first: 3]) == .appended([Self.first: Offset(3)]))
     #expect(try leader.append([Self.first: 1], expecting: [Self.first: 3]) == .unexpectedEnds([Self.first: Offset(4)]))
   }
 
   @Test func `What cannot be written is refused without an entry`() throws {
-    var leader = try Leader(.topics)
-    #expect(leader.refusal([Self.first: 1], committing: 1)?.contains("version 3") == true)
+    var leader = try Leader()
     #expect(leader.refusal([Self.first: 200])?.contains("the limit is 1000") == true)
-    leader = try Leader()
     leader.context.hasUnproposedRecords = true
     #expect(leader.refusal([Self.first: 1]) == ProduceError.notReady.description)
     leader.context.hasUnproposedRecords = false

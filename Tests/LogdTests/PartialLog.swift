@@ -45,11 +45,10 @@ extension PartialLog {
   var groups: GroupTable? { nil }
   var transactions: TransactionTable? { nil }
   var producers: TopicProducers? { nil }
-  var clusterVersion: ClusterVersion { .log }
+  var clusterVersion: ClusterVersion { .newest }
   var latestTopics: TopicTable? { nil }
   var proposedGroups: GroupTable? { nil }
   var proposedTransactions: TransactionTable? { nil }
-  var lastKnownVersion: ClusterVersion { clusterVersion }
   var limits: StateLimits { .version2 }
   var stateBudget: StateBudget? { nil }
   var producerShares: [TableUse] { [] }

@@ -45,7 +45,7 @@ package enum TopicConfig: Sendable, Hashable {
     "message.timestamp.type": ("CreateTime", .oneOf(["CreateTime", "LogAppendTime"])),
     "remote.storage.enable": ("false", .flag),
   ]
-  /// The rest of Kafka 4.3's, with what its predecessors took, too. Before cluster version 3, nothing keeps their values.
+  /// The rest of Kafka 4.3's, with what its predecessors took, too.
   private static let ignored: [String: ConfigSyntax] = [
     // Consumers get the same records, whoever compresses them.
     "compression.type": .oneOf(["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]),

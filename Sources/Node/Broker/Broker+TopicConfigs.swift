@@ -17,7 +17,6 @@ extension Broker {
         .init(name: TopicConfig.Name.largestBatch, value: largestBatch),
         .init(name: TopicConfig.Name.minimumInSync, value: "\(inSync)"),
       ]
-    guard catalog.clusterVersion.has(.keptSettings) else { return effective }
     return TopicConfigs.withKept(of: settings, effective).map { entry in
       // A topic keeps a higher value, but is never described as safer than it is.
       guard entry.name == TopicConfig.Name.minimumInSync, Int(entry.value) ?? 0 > quorum else { return entry }

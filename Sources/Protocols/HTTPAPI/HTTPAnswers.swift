@@ -228,7 +228,6 @@ package struct HTTPAnswers: Sendable {
     case .batch(.overTopicLimit): .contentTooLarge
     case .invalidName, .reservedTopic, .batchLimitTooHigh, .valuesOnly, .batch: .badRequest
     case .topic, .unknownPartition, .outOfRange, .partitionDeleted: .notFound
-    case .unsupported, .needs: .notImplemented
     case .invalid: .badRequest
     case .coordinator(.notCoordinator(let cause)), .coordinator(.loading(let cause)),
       .coordinator(.groupDenied(let cause)):
@@ -264,10 +263,10 @@ package struct HTTPAnswers: Sendable {
     switch error {
     case .recordTooLarge, .batchTooLarge: .contentTooLarge
     case .invalidBatch: .badRequest
-    case .overloaded, .shuttingDown, .leadershipLost, .notReady, .tooManyProducers, .memoryFull, .groupsFull,
+    case .overloaded, .shuttingDown, .leadershipLost, .notReady, .oldVersion, .tooManyProducers, .memoryFull,
+      .groupsFull,
       .transaction:
       .serviceUnavailable
-    case .noTopics: .notImplemented
     case .partitionDeleted: .notFound
     // Sent to a server that cannot answer for the log at the moment (RFC 9110 §15.5.20).
     case .notLeader, .transferring: .misdirectedRequest

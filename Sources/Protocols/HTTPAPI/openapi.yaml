@@ -64,7 +64,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoTopics"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
     get:
@@ -89,7 +88,6 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoTopics"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
   /topics/{topic}/events:
@@ -154,7 +152,6 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoTopics"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
   /topics/{topic}:
@@ -183,7 +180,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoTopics"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
     get:
@@ -208,7 +204,6 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoTopics"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
   /append:
@@ -242,7 +237,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoTopics"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -303,7 +297,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
     get:
@@ -323,7 +316,6 @@ paths:
         "409": {$ref: "#/components/responses/QueueConflict"}
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
     delete:
       operationId: deleteQueue
@@ -343,7 +335,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -391,7 +382,6 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
   /queues/{queue}/pause:
@@ -418,7 +408,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -446,7 +435,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -459,7 +447,7 @@ paths:
       summary: Drop the jobs that wait for a worker or a retry
       responses:
         "200":
-          description: So many offsets were dropped. Before cluster version 5, locked jobs are among them.
+          description: So many offsets were dropped.
           content:
             application/json:
               schema:
@@ -477,7 +465,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -531,7 +518,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -542,9 +528,7 @@ paths:
       operationId: receiveRecords
       tags: [queues]
       summary: Lock records for the caller
-      description: >-
-        A lock ends with its acknowledgement or after `lock_milliseconds`, and before cluster version 5 also with a change of
-        leader.
+      description: A lock ends with its acknowledgement or after `lock_milliseconds`.
       parameters:
         - name: max_records
           in: query
@@ -573,7 +557,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -611,7 +594,6 @@ paths:
         "421": {$ref: "#/components/responses/NotLeader"}
         "429": {$ref: "#/components/responses/OverQuota"}
         "500": {$ref: "#/components/responses/DiskFailed"}
-        "501": {$ref: "#/components/responses/NoQueues"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
 
@@ -820,12 +802,6 @@ components:
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     DiskFailed:
       description: The disk refused the write, or the log cannot be read.
-      content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
-    NoTopics:
-      description: The cluster has version 1, which has only the topic `log`.
-      content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
-    NoQueues:
-      description: The cluster has a version before 4.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     QueueConflict:
       description: >-

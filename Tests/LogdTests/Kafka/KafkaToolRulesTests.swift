@@ -30,12 +30,12 @@ import Testing
       update.feature = feature
       update.level = level
       update.kind = kind
-      return update.refusal(given: ApiVersionsRequest.Feature.all(at: .kafka4))?.message
+      return update.refusal?.message
     }
-    #expect(refusal("metadata.version", 25) == nil && refusal("share.version", 0, kind: 2) == nil)
+    #expect(refusal("metadata.version", 25) == nil && refusal("kraft.version", 0, kind: 2) == nil)
     #expect(refusal("transaction.version", 1, kind: 3)?.contains("cannot be lowered") == true)
     #expect(refusal("metadata.version", 30)?.contains("metadata.version=25") == true)
-    #expect(refusal("share.version", 1) != nil && refusal("share.version", -1) != nil)
+    #expect(refusal("kraft.version", 1) != nil && refusal("share.version", -1) != nil)
     #expect(refusal("group.version", 1, kind: 9) != nil)
   }
 }

@@ -23,18 +23,13 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
 
     package init() {}
 
-    private static let byLevel = ProtocolLevel.allCases.map { Response($0) }
-    package static var all: Self { at(.queues) }
-
     /// All that a cluster answers.
-    package static func at(_ level: ProtocolLevel) -> Self { byLevel[level.rawValue] }
-
-    private init(_ level: ProtocolLevel) {
-      apis = KafkaAPI.allCases.compactMap { api in
-        api.versions(at: level).map { Range(api, newest: $0.upperBound) }
-      }
-      features = Feature.fields(Feature.all(at: level), epoch: Int64(level.rawValue))
-    }
+    package static let all: Response = {
+      var response = Response()
+      response.apis = KafkaAPI.allCases.map { Range($0) }
+      response.features = Feature.fields
+      return response
+    }()
 
     /// For a version that is not known here: in the layout of version 0, which every client reads, with what it may ask for instead (KIP-511).
     package static let unsupported: Response = {
@@ -67,25 +62,18 @@ package struct ApiVersionsRequest: KafkaRequest, Hashable {
       self.level = level
     }
 
-    /// Consoles take a broker's version from `metadata.version`: level 20 is Kafka 3.8, and 25 is 4.0.
-    private static let ofKafka3 = [Feature(name: "metadata.version", level: 20)]
-    /// Without the first and the last, clients keep to the protocols from before Kafka 4.
-    private static let ofKafka4 = [
+    /// Consoles take a broker's version from `metadata.version`, whose level 25 is Kafka 4.0. Without the others, clients keep to
+    /// the protocols from before Kafka 4.
+    package static let all = [
       Feature(name: "group.version", level: 1), Feature(name: "metadata.version", level: 25),
-      Feature(name: "transaction.version", level: 2),
+      Feature(name: "transaction.version", level: 2), Feature(name: "share.version", level: 1),
     ]
-
-    package static func all(at level: ProtocolLevel) -> [Feature] {
-      switch level {
-      case .kafka3: ofKafka3
-      case .kafka4: ofKafka4
-      case .queues: ofKafka4 + [Feature(name: "share.version", level: 1)]
-      }
-    }
+    /// Clients take the features of the highest epoch that they have seen, and older cluster versions had 0 and 1.
+    private static let epoch: Int64 = 2
 
     /// Tags 0 to 2: the supported features, the epoch of the finalized ones, and those.
-    static func fields(_ features: [Feature], epoch: Int64) -> [TaggedField] {
-      var (writer, list) = (FieldWriter(version: 3, isFlexible: true), features)
+    static var fields: [TaggedField] {
+      var (writer, list) = (FieldWriter(version: 3, isFlexible: true), all)
       do throws(MalformedFields) { try writer.code(&list) } catch {
         preconditionFailure("writing a response cannot fail: \(error)")
       }

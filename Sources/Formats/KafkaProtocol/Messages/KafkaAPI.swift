@@ -138,44 +138,6 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
   /// Those that are answered.
   package var versions: ClosedRange<Int16> { row.versions }
 
-  /// Those that a cluster answers; nil: none.
-  package func versions(at level: ProtocolLevel) -> ClosedRange<Int16>? {
-    if needsQueues, level != .queues { return nil }
-    return level == .kafka3 ? versionsOfVersion2 : versions
-  }
-
-  private var needsQueues: Bool {
-    switch self {
-    case .listConfigResources, .shareGroupHeartbeat, .shareGroupDescribe, .shareFetch, .shareAcknowledge,
-      .describeShareGroupOffsets, .alterShareGroupOffsets, .deleteShareGroupOffsets:
-      true
-    default: false
-    }
-  }
-
-  /// Those that need no cluster version 3.
-  private var versionsOfVersion2: ClosedRange<Int16>? {
-    switch self {
-    case .describeACLs, .createACLs, .deleteACLs, .describeClientQuotas, .alterClientQuotas,
-      .describeUserScramCredentials, .alterUserScramCredentials:
-      nil
-    // Transactions of version 2 (KIP-890).
-    case .produce: 2...11
-    case .initProducerID: 0...4
-    case .addOffsetsToTxn, .endTxn, .txnOffsetCommit: 0...3
-    // Groups whose coordinator assigns the partitions (KIP-848).
-    case .offsetCommit, .offsetFetch: 1...8
-    case .describeGroups: 0...5
-    case .consumerGroupHeartbeat, .consumerGroupDescribe: nil
-    // Kafka's tools ask for these. Clients guess a broker's release from them, so they come with the rest of Kafka 4.
-    case .listOffsets: 1...7
-    case .describeCluster: 0...1
-    case .listTransactions: 0...0
-    case .writeTxnMarkers, .updateFeatures, .describeTopicPartitions: nil
-    default: versions
-    }
-  }
-
   package var request: any KafkaRequest.Type { row.request }
 
   package var advertisedVersions: ClosedRange<Int16> {
@@ -185,16 +147,4 @@ package enum KafkaAPI: Int16, CaseIterable, Sendable {
 
   /// See ``FieldCoder``.
   package func isFlexible(_ version: Int16) -> Bool { version >= row.firstFlexible }
-}
-
-/// The part of Kafka's protocol that a cluster serves, which follows from its version.
-///
-/// The raw value is the epoch of its features. Clients take the features of the highest epoch that they have seen.
-package enum ProtocolLevel: Int, CaseIterable, Sendable {
-  /// Cluster versions 1 and 2.
-  case kafka3
-  /// Cluster version 3.
-  case kafka4
-  /// Cluster version 4 adds share groups and the settings of groups.
-  case queues
 }

@@ -20,10 +20,6 @@ package enum BrokerError: Error, Sendable {
   /// The topic is missing, or the topics do not allow a change.
   case topic(TopicRefusal)
   case unknownPartition(Int, topic: TopicName, count: Int)
-  /// The cluster has this version, which has no topics but `log`.
-  case unsupported(ClusterVersion)
-  /// The cluster's version is older than this feature.
-  case needs(Feature)
   /// A value in the request is out of range; the text says which, and what to write.
   case invalid(String)
   case version(VersionRaise.Refusal)
@@ -57,8 +53,6 @@ package enum BrokerError: Error, Sendable {
       switch failure {
       case .topic(let refusal): .topic(refusal)
       case .table(let refusal): .table(refusal)
-      case .unsupported(let version): .unsupported(version)
-      case .needs(let feature): .needs(feature)
       case .invalid(let problem): .invalid(problem)
       case .version(let refusal): .version(refusal)
       case .notWritten(let error): .notWritten(error)
@@ -84,10 +78,6 @@ extension BrokerError: CustomStringConvertible {
     case .unknownPartition(let index, let topic, let count):
       "topic \"\(topic)\" has no partition \(index): "
         + (count == 1 ? "its only partition is 0" : "its partitions are 0 to \(count - 1)")
-    case .unsupported(let version):
-      "this cluster has version \(version), which has no topics but \"log\": once all its nodes run this release, raise it "
-        + "with 'logctl cluster upgrade'"
-    case .needs(let feature): feature.refusal
     case .invalid(let problem): problem
     case .version(let refusal): refusal.description
     case .unconfirmed(let error): error.description

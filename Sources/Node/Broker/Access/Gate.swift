@@ -88,7 +88,7 @@ package final class Gate: Sendable {
       + acls
   }
 
-  /// The committed ACLs, users and quotas; empty before cluster version 3. nil: this node does not know them yet.
+  /// The committed ACLs, users and quotas. nil: this node does not know them yet.
   package var accessTable: AccessTable? { published.table }
 
   /// Changes whenever ``accessTable`` does.

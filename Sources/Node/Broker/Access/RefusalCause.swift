@@ -30,7 +30,8 @@ package enum RefusalCause: String, CaseIterable, Sendable {
     case .recordTooLarge, .batchTooLarge, .invalidBatch, .mirrored: self = .invalid
     case .producerFenced, .sequenceTooOld, .sequenceGap, .transaction: self = .producer
     case .overloaded, .refused, .tooManyProducers, .memoryFull, .groupsFull: self = .capacity
-    case .notLeader, .transferring, .leadershipLost, .notReady, .shuttingDown, .noTopics, .partitionDeleted: return nil
+    case .notLeader, .transferring, .leadershipLost, .notReady, .oldVersion, .shuttingDown, .partitionDeleted:
+      return nil
     }
   }
 }

@@ -137,7 +137,6 @@ package final class ConditionalAppender: Sendable {
     groups.open(commit.group, for: caller, clientID: "") { [self, write, numbers] opened in
       do throws(BrokerError) {
         let group = try opened.get()
-        guard log.clusterVersion.has(.offsetsInAppend) else { throw .needs(.offsetsInAppend) }
         var offsets: [Offset] = []
         group.commit(commit) { error in
           completion(error.map { .failure($0) } ?? .success(offsets))

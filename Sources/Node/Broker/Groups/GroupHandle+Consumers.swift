@@ -73,7 +73,6 @@ extension GroupHandle {
   }
 
   private func check(_ topics: Set<String>) throws(BrokerError) {
-    guard groups.areSupported else { throw .unsupported(groups.log.clusterVersion) }
     for topic in topics.sorted() {
       try groups.gate.permit(.readTopic, on: topic, to: caller)
       if groups.catalog.lookUp(topic) != nil { continue }

@@ -37,9 +37,6 @@ package final class Groups: Sendable {
 
   var coordinator: GroupCoordinator { boundCoordinator.value }
 
-  /// False once this node knows that the cluster's version has neither groups nor transactions.
-  package var areSupported: Bool { log.topics == nil || log.clusterVersion.has(.topics) }
-
   /// Call it when a client is told a partition's earliest or latest offset: see ``GroupStarts``.
   package func noteAnswer(_ offset: Offset, of partition: PartitionNumber, for caller: Caller, clientID: String) {
     guard log.termAsLeader != nil else { return }

@@ -45,7 +45,7 @@ package final class MirrorAdmin: Sendable {
       }
       let (groups, entryBytes) = (withOffsets ? log.groups : nil, log.batchLimits.maximumCopyBytes)
       let recordBytes = log.batchLimits.maximumExpandedRecordBytes
-      let queues = log.clusterVersion.has(.queues) ? log.committed(QueueTable.self) : nil
+      let queues = log.committed(QueueTable.self)
       let report = known.value?[mirror].flatMap { standing in
         standing.report.map {
           ($0, Duration.microseconds(log.environment.time.microseconds - standing.time.microseconds))
@@ -265,13 +265,11 @@ package final class MirrorAdmin: Sendable {
     }
   }
 
-  /// Goes on when this node leads a cluster that has mirrors, and has all that was acknowledged before.
+  /// Goes on when this node leads, and has all that was acknowledged before.
   private func confirm(for caller: Caller, _ next: @escaping (BrokerError?) -> Void) {
     if log.termAsLeader == nil, let refusal = log.refusalToProduce {
       return next(catalog.gate.tailor(.notWritten(refusal), to: caller))
     }
-    catalog.confirmEnd { [log] unconfirmed in
-      next(unconfirmed ?? (log.clusterVersion.has(.mirrors) ? nil : .needs(.mirrors)))
-    }
+    catalog.confirmEnd(next)
   }
 }

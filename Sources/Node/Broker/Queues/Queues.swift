@@ -56,7 +56,6 @@ package final class Queues: Sendable {
     }
     groups.coordinator.prepare { [self] readiness in
       if let error = groups.error(of: readiness, for: caller) { return next(.failure(error)) }
-      guard log.clusterVersion.has(.queues) else { return next(.failure(.needs(.queues))) }
       guard let coordinator = startCoordinator() else {
         return next(.failure(.coordinator(.loading(.notWritten(log.refusalToProduce ?? .notReady)))))
       }

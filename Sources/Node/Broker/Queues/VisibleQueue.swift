@@ -57,7 +57,6 @@ extension Queues {
   ) {
     groups.confirm(for: request.caller) { [self] refusal in
       if let refusal { return completion(.failure(refusal)) }
-      guard log.clusterVersion.has(.queues) else { return completion(.success(encode([]))) }
       let rows = log.committed(QueueTable.self)?.groups.prefix(LongWork.smallRows + 1).reduce(0) {
         $0 + 1 + $1.value.partitions.count
       }

@@ -118,7 +118,6 @@ package final class Registry: Sendable {
       guard error == nil, catalog.gate.knowsRights(of: call.caller), let table = log.committed(SchemaTable.self) else {
         return retry(call, in: Self.leaderCheckInterval, within: Self.leaderWait, "\(error ?? .unconfirmed(.noLeader))")
       }
-      guard log.clusterVersion.has(.schemas) else { return call.refuse(.needsUpgrade, Feature.schemas.refusal) }
       review(call, in: table) { [self] review in
         switch review {
         case .answer(let answer): call.completion(.answered(answer))

@@ -45,7 +45,7 @@ package final class AccessAdmin: Sendable {
     }
   }
 
-  /// Goes on with what explains any user's rights, if the caller may list ACLs. The policy file applies in every cluster version.
+  /// Goes on with what explains any user's rights, if the caller may list ACLs.
   package func review(for caller: Caller, _ next: @escaping Completion<AccessReview>) {
     catalog.confirmEnd { [gate] unconfirmed in
       next(
@@ -215,7 +215,6 @@ package final class AccessAdmin: Sendable {
       do throws(BrokerError) { try gate.permit(right, to: caller) } catch {
         return next(error)
       }
-      guard log.clusterVersion.has(.accessInLog) else { return next(.needs(.accessInLog.part(part.rawValue))) }
       next(part == .acls && !gate.hasAccessRules ? .access(.securityDisabled) : nil)
     }
   }

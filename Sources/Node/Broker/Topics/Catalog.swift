@@ -31,11 +31,6 @@ package final class Catalog: Sendable {
 
   package var batchLimits: ProducerBatch.Limits { log.batchLimits }
 
-  package var clusterVersion: ClusterVersion { log.clusterVersion }
-
-  /// Also before this node knows what is committed. For what clients are told to expect.
-  package var lastKnownVersion: ClusterVersion { log.lastKnownVersion }
-
   /// All committed topics but `log`; nil until this node knows them.
   package var table: TopicTable? { log.topics }
 
@@ -95,7 +90,6 @@ package final class Catalog: Sendable {
     if let topic = lookUp(name) { return .success(topic) }
     let parsed: TopicName
     do throws(TopicNameError) { parsed = try TopicName(name) } catch { return .failure(.invalidName(error)) }
-    guard log.clusterVersion.has(.topics) else { return .failure(.unsupported(log.clusterVersion)) }
     do throws(TopicRefusal) {
       return .success(CatalogTopic(try (log.topics ?? TopicTable()).requestedTopic(named: parsed)))
     } catch { return .failure(gate.tailor(.topic(error), to: caller)) }

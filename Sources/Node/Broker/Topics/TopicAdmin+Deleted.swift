@@ -8,7 +8,7 @@ extension TopicAdmin {
   /// Those that the caller may see, by name, and the newest of a name first.
   package func deletedTopics(for caller: Caller, _ next: @escaping (Result<[Topic], BrokerError>) -> Void) {
     catalog.confirmEnd { [self] unconfirmed in
-      if let refusal = unconfirmed ?? versionRefusal { return next(.failure(refusal)) }
+      if let unconfirmed { return next(.failure(unconfirmed)) }
       let shown = newestDeleted.filter { catalog.gate.allows(.seeTopic, on: $0.name.rawValue, to: caller) }
       next(.success(shown.sorted { $0.name < $1.name }))
     }
@@ -28,7 +28,7 @@ extension TopicAdmin {
       if newName != name { try catalog.gate.permit(.readTopic, on: name.rawValue, to: caller) }
     } catch { return completion(.failure(error)) }
     catalog.confirmEnd { [self] unconfirmed in
-      if let refusal = unconfirmed ?? versionRefusal { return finish(text, caller, refusal, completion) }
+      if let unconfirmed { return finish(text, caller, unconfirmed, completion) }
       guard let topic = newestDeleted.first(where: { $0.name == name && id ?? $0.id == $0.id }) else {
         if let id, catalog.table?.topic(id)?.name == newName { return completion(.success(())) }
         return finish(text, caller, .undelete(.notDeleted(name)), completion)
@@ -63,8 +63,4 @@ extension TopicAdmin {
   package func isRestorable(_ id: TopicID) -> Bool { newestDeleted.contains { $0.id == id } }
 
   private var newestDeleted: [Topic] { catalog.table?.deletedTopics.reversed() ?? [] }
-
-  private var versionRefusal: BrokerError? {
-    catalog.clusterVersion.has(.undelete) ? nil : .needs(.undelete)
-  }
 }

@@ -49,7 +49,6 @@ package final class TopicAutoCreator: Sendable {
   /// Why a missing topic cannot be created; nil: it can. The caller checks the client's rights.
   package func obstacle(to name: TopicName) -> BrokerError? {
     guard let table = log.topics else { return .unconfirmed(.noLeader) }
-    guard log.clusterVersion.has(.topics) else { return .unsupported(log.clusterVersion) }
     do throws(BrokerError) { try creation(of: name).check(in: table, gate, log.batchLimits) } catch { return error }
     return nil
   }

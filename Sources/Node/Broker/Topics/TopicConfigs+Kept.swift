@@ -3,7 +3,7 @@ import KafkaProtocol
 import LogFormat
 package import ReplicatedState
 
-/// From cluster version 3 on, a topic keeps its settings as they were written, so that tools find what they have set.
+/// A topic keeps its settings as they were written, so that tools find what they have set.
 extension TopicConfigs {
   private typealias Name = TopicConfig.Name
 

@@ -32,7 +32,7 @@ package struct TopicOperation: Sendable {
       change: .alter(id: topic.id, partitions: nil, settings: settings), text: "change settings of topic \(topic.name)")
   }
 
-  /// Below cluster version 3, and on a full disk, the leader makes it final.
+  /// On a full disk, the leader makes it final.
   package static func delete(_ topic: Topic) -> Self {
     Self(change: .softDelete(id: topic.id), text: deletionText(topic.name))
   }

@@ -44,8 +44,7 @@ extension VersionRaise {
   init(_ request: Proglog_Admin_V1_RaiseVersionRequest) throws(RPCStatus) {
     var supported: [Peer: ClusterVersion] = [:]
     for member in request.members {
-      // A release that knows version 1 alone says nothing.
-      supported[try Peer(member.node)] = ClusterVersion(rawValue: max(member.supportedVersion, 1))
+      supported[try Peer(member.node)] = ClusterVersion(rawValue: member.supportedVersion)
     }
     self.init(version: ClusterVersion(rawValue: request.version), supported: supported)
   }

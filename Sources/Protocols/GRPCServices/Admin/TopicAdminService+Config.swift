@@ -73,9 +73,6 @@ extension TopicAdminService {
     _ values: [String: String?], in field: String, of name: String, _ call: RPCCall
   ) throws(RPCStatus) {
     let name = try permittedName(name, to: [.changeTopicSettings], call)
-    guard broker.catalog.clusterVersion.has(.keptSettings) else {
-      throw RPCStatus(BrokerError.needs(.keptSettings.part("Kafka's settings of a topic")))
-    }
     let topic = try topic(named: name, for: call.caller)
     var settings = admin.latestSettings(of: topic)
     do throws(TopicConfigs.Refusal) {

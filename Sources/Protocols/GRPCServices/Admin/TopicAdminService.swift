@@ -111,10 +111,6 @@ package struct TopicAdminService: Sendable {
   func topic(named name: TopicName, for caller: Caller) throws(RPCStatus) -> Topic {
     do throws(BrokerError) { return try admin.topic(named: name, for: caller) } catch {
       guard case .topic(let refusal) = error else { throw RPCStatus(error) }
-      let version = broker.catalog.clusterVersion
-      guard version.has(.topics) else {
-        throw RPCStatus(refusal, message: "\(refusal); \(BrokerError.unsupported(version))")
-      }
       // A producer chooses partitions before it sends, so it must know how many there will be.
       throw RPCStatus(refusal, metadata: admin.partitionsOnAppend.map { ["partitions_on_produce": "\($0)"] } ?? [:])
     }
@@ -294,10 +290,8 @@ extension Proglog_Admin_V1_Topic {
     self.init(topic.settings)
     name = topic.name.rawValue
     id = "\(topic.listedID)"
-    if catalog.clusterVersion.has(.keptSettings) {
-      config = .with { $0.values = TopicConfigs.withoutFields(of: topic.settings) }
-      mirror = catalog.mirror(of: topic) ?? ""
-    }
+    config = .with { $0.values = TopicConfigs.withoutFields(of: topic.settings) }
+    mirror = catalog.mirror(of: topic) ?? ""
     partitions = topic.partitions.enumerated().map { index, number in
       var message = Partition()
       message.partition = UInt32(index)

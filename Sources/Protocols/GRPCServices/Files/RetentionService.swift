@@ -94,8 +94,8 @@ package struct RetentionService: Sendable {
     }
     guard current == hold, status.knowsHold, environment.now < deadline else {
       let message =
-        "a quorum has not stored the change, which may still take effect later: the leader has changed, or members are down, "
-        + "have a full or stalled disk, or run a release without holds"
+        "a quorum has not stored the change, which may still take effect later: the leader has changed, or members are down "
+        + "or have a full or stalled disk"
       return finish(call, operation, .failure(.admin(.aborted, .lostLeadership, message)))
     }
     environment.eventLoop.assumeIsolated().scheduleTask(in: Self.pollInterval) {
@@ -164,15 +164,10 @@ package struct RetentionService: Sendable {
   }
 
   private func obstacle(toMergingBy status: NodeStatus) -> RPCStatus? {
-    if status.retention.isHeld, let hold = status.retention.adjustedHold {
-      return .admin(
-        .failedPrecondition, .held,
-        "retention and merges are on hold until \(hold.end.rfc3339); 'logctl cluster resume' ends the hold")
-    }
-    guard !status.clusterVersion.has(.topics) else { return nil }
+    guard status.retention.isHeld, let hold = status.retention.adjustedHold else { return nil }
     return .admin(
-      .failedPrecondition, .versionRefused,
-      "a cluster of version 1 has nothing to merge: its retention deletes whole segments at once")
+      .failedPrecondition, .held,
+      "retention and merges are on hold until \(hold.end.rfc3339); 'logctl cluster resume' ends the hold")
   }
 
   // MARK: Losses

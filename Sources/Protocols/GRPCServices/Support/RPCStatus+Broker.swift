@@ -36,8 +36,7 @@ extension RPCStatus {
       case .unknownPartition(let index, let topic, let count):
         status(
           .notFound, "UNKNOWN_PARTITION", ["topic": "\(topic)", "partition": "\(index)", "partitions": "\(count)"])
-      case .unsupported: status(.failedPrecondition, "TOPICS_UNSUPPORTED")
-      case .version, .needs: RPCStatus(.failedPrecondition, error.description)
+      case .version: RPCStatus(.failedPrecondition, error.description)
       case .invalid, .batchLimitTooHigh: RPCStatus(.invalidArgument, error.description)
       case .unconfirmed(let error): RPCStatus(error)
       case .valuesOnly: status(.invalidArgument, "VALUES_ONLY")

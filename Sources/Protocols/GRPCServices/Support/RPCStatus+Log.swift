@@ -37,7 +37,7 @@ extension RPCStatus {
       case .notLeader(let leader): .notLeader(leader.map { ($0.id, $0.address) })
       case .transferring(let leader): .notLeader((leader.id, leader.address))
       case .leadershipLost: RPCStatus(.unavailable, message, details: [Self.errorInfo("LEADERSHIP_LOST")])
-      case .notReady: RPCStatus(.unavailable, message, details: [Self.errorInfo("PRODUCERS_UNKNOWN")])
+      case .notReady, .oldVersion: RPCStatus(.unavailable, message, details: [Self.errorInfo("PRODUCERS_UNKNOWN")])
       case .producerFenced(let epoch):
         RPCStatus(
           .failedPrecondition, message, details: [Self.errorInfo("PRODUCER_FENCED", ["epoch": "\(epoch)"])])
@@ -52,7 +52,6 @@ extension RPCStatus {
       case .refused(.noSpace): RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("NO_SPACE")])
       case .refused: RPCStatus(.internal, message, details: [Self.errorInfo("LOG_REFUSED")])
       case .shuttingDown: RPCStatus(.unavailable, message, details: [Self.errorInfo("SHUTTING_DOWN")])
-      case .noTopics: RPCStatus(.failedPrecondition, message, details: [Self.errorInfo("TOPICS_UNSUPPORTED")])
       case .partitionDeleted: .partitionIsGone
       case .transaction, .mirrored: RPCStatus(.failedPrecondition, message)
       case .groupsFull: RPCStatus(.resourceExhausted, message, details: [Self.errorInfo("GROUPS_FULL")])
@@ -84,7 +83,8 @@ extension RPCStatus {
     switch error {
     case .notMember: self.init(.unavailable, error.description, details: [Self.errorInfo("NOT_MEMBER")])
     // After this reason, clients of every release know that nothing was stored, and try again.
-    case .noLeader, .outdated: self.init(.unavailable, error.description, details: [Self.errorInfo("NO_LEADER")])
+    case .noLeader, .outdated, .oldVersion:
+      self.init(.unavailable, error.description, details: [Self.errorInfo("NO_LEADER")])
     case .behind(let missing, _):
       self.init(.unavailable, error.description, details: [Self.errorInfo("BEHIND", ["missing": "\(missing)"])])
     case .overloaded: self.init(.resourceExhausted, error.description, details: [Self.errorInfo("OVERLOADED")])

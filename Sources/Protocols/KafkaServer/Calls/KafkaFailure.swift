@@ -46,10 +46,10 @@ extension KafkaFailure {
       case .overloaded, .tooManyProducers, .memoryFull: .requestTimedOut
       case .refused: .storageError
       // They look for the leader, and try again.
-      case .notLeader, .transferring, .leadershipLost, .notReady, .shuttingDown: .notLeaderOrFollower
+      case .notLeader, .transferring, .leadershipLost, .notReady, .oldVersion, .shuttingDown: .notLeaderOrFollower
       case .producerFenced: .invalidProducerEpoch
       case .sequenceTooOld, .sequenceGap: .outOfOrderSequence
-      case .noTopics, .partitionDeleted: .unknownTopicOrPartition
+      case .partitionDeleted: .unknownTopicOrPartition
       case .transaction(let refusal): KafkaErrorCode(refusal)
       case .mirrored: .policyViolation
       case .groupsFull: .invalidCommitOffsetSize
@@ -71,7 +71,6 @@ extension KafkaFailure {
   /// For a change of topics.
   init(ofChange error: BrokerError) {
     self.init(error)
-    if case .unsupported = error { code = .policyViolation }
     // A Kafka cluster has made the others for itself.
     if case .reservedTopic(let topic) = error { code = topic == .metadata ? .invalidRequest : .topicAlreadyExists }
     // Changes go to the controller, which leads.
@@ -191,7 +190,6 @@ extension KafkaErrorCode {
       case .unauthenticated, .denied, .noAccessRule: .topicAuthorizationFailed
       case .overLimit(.rate), .memory: .requestTimedOut
       case .overLimit, .version: .policyViolation
-      case .needs: .unsupportedVersion
       case .invalid, .unexpectedEnds, .undelete: .invalidRequest
       case .table(let refusal):
         switch refusal.kind {
@@ -202,8 +200,7 @@ extension KafkaErrorCode {
         }
       case .invalidName, .reservedTopic: .invalidTopic
       case .batchLimitTooHigh: .invalidConfig
-      case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .unsupported,
-        .partitionDeleted:
+      case .topic(.unknownName), .topic(.unknownID), .topic(.unknownPartition), .unknownPartition, .partitionDeleted:
         .unknownTopicOrPartition
       case .topic(.exists), .topic(.idTaken): .topicAlreadyExists
       case .topic(.partitionsOfTopic), .topic(.partitionsOfCluster), .topic(.fewerPartitions), .topic(.numbersUsedUp):

@@ -8,18 +8,14 @@ extension AuthorizedOperations {
   /// As in Kafka, a caller that may not describe the cluster is told of none.
   static func onCluster(for caller: Caller, _ broker: Broker) -> Self {
     guard broker.gate.allows(.seeReplicas, to: caller) else { return [] }
-    var operations: [ACL.Operation] = [.describe, .describeConfigs, .idempotentWrite]
-    // Before there are ACLs, users and quotas, nothing else can be done to the cluster over this protocol.
-    if broker.catalog.clusterVersion.has(.accessInLog) {
-      operations += [.create, .alter, .alterConfigs, .clusterAction]
-    }
+    let operations: [ACL.Operation] = [
+      .describe, .describeConfigs, .idempotentWrite, .create, .alter, .alterConfigs, .clusterAction,
+    ]
     return Self(broker.gate.authorized(operations, on: .cluster, ACL.clusterName, to: caller))
   }
 
   static func onGroup(_ name: String, for caller: Caller, _ broker: Broker) -> Self {
-    var operations: [ACL.Operation] = [.read, .describe, .delete]
-    // ACLs can give the rights to settings before the cluster's version has those.
-    if broker.catalog.clusterVersion.has(.accessInLog) { operations += [.describeConfigs, .alterConfigs] }
+    let operations: [ACL.Operation] = [.read, .describe, .delete, .describeConfigs, .alterConfigs]
     return Self(broker.gate.authorized(operations, on: .group, name, to: caller))
   }
 

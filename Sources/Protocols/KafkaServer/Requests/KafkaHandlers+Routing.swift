@@ -38,9 +38,7 @@ extension KafkaHandlers {
     switch route {
     case .local where hasLostLeader: refuse()
     case .always, .local: try dispatch(api, call, body)
-    // A reassignment changes a setting only where settings are kept, and an earlier release would refuse it from a follower.
-    case .afterElection, .afterElectionOrError,
-      .leader where api == .alterPartitionReassignments && !keepsSettings:
+    case .afterElection, .afterElectionOrError:
       whenLed(call, orElse: refuse) { self.dispatchOrClose(api, call, body) }
     case .leader:
       whenLed(call, orElse: refuse) {

@@ -122,16 +122,14 @@ package final class KafkaHandlers: Sendable {
     self.logger = logger
   }
 
-  var servesKafka4: Bool { broker.catalog.lastKnownVersion.has(.kafka4) }
-  var level: ProtocolLevel { broker.catalog.lastKnownVersion.has(.queues) ? .queues : servesKafka4 ? .kafka4 : .kafka3 }
-
   func handle(_ call: KafkaCall, _ body: ByteBuffer) throws(Refusal) {
     let header = call.header
-    guard let api = KafkaAPI(rawValue: header.api), let versions = api.versions(at: level) else {
+    guard let api = KafkaAPI(rawValue: header.api) else {
       throw Refusal(reason: "API \(header.api) of Kafka is not supported\(Self.client(header))", label: "unknown_api")
     }
     metrics.began(api)
     call.session.confirmation.requestBegan(mayWrite: api.mayWrite)
+    let versions = api.versions
     guard versions.contains(header.version) else {
       // Clients ask in their newest version, and in an older one after this answer.
       if api == .apiVersions { return answerUnknownVersion(call) }

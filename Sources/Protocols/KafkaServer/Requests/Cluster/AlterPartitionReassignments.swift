@@ -4,7 +4,7 @@ import LogFormat
 import ReplicatedState
 
 extension KafkaHandlers {
-  /// Nothing moves. From cluster version 3 on, the number of replicas in a valid assignment becomes the topic's replication factor, which
+  /// Nothing moves. The number of replicas in a valid assignment becomes the topic's replication factor, which
   /// is how Terraform's provider changes it. That provider deletes a topic and creates it again if the broker lacks this request.
   func alterReassignments(_ request: AlterPartitionReassignmentsRequest, _ call: KafkaCall) {
     if let refusal = placementRefusal(call) {
@@ -36,7 +36,7 @@ extension KafkaHandlers {
     response.allowsReplicationFactorChange = request.allowsReplicationFactorChange
     response.topics = results
     var changes: [(index: Int, factor: Int)] = []
-    for (index, topic) in request.topics.enumerated() where keepsSettings && topic.name != TopicName.log.rawValue {
+    for (index, topic) in request.topics.enumerated() where topic.name != TopicName.log.rawValue {
       let counts = zip(topic.partitions, results[index].partitions).compactMap {
         $1.error == .none ? $0.replicas?.count : nil
       }

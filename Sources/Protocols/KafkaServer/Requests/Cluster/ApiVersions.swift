@@ -11,7 +11,7 @@ extension KafkaHandlers {
     // Clients ask for the leader over a connection that is up, and dial their old leader again and again. If that succeeded, they might
     // never ask another member.
     if call.session.workarounds.closesWithoutLeader, leaderWatch.value.contact == .lost { return sendAway(call) }
-    call.answer(ApiVersionsRequest.self, .at(level))
+    call.answer(ApiVersionsRequest.self, .all)
   }
 
   /// Clients ask in their newest version, and in an older one after this answer.

@@ -31,7 +31,7 @@ extension KafkaHandlers {
         }
       }
       let hasQuorum = response.topics.contains { $0.partitions.contains { $0.error != .unknownTopicOrPartition } }
-      response.nodes = (hasQuorum || !isStrict ? cluster.brokers : []).map { broker in
+      response.nodes = (hasQuorum ? cluster.brokers : []).map { broker in
         var (node, listener) = (DescribeQuorumRequest.Node(), DescribeQuorumRequest.Listener())
         listener.name = call.session.security.protocolName
         listener.host = broker.host

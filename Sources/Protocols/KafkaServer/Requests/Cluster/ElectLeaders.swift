@@ -4,7 +4,7 @@ import LogFormat
 import ReplicatedState
 
 extension KafkaHandlers {
-  /// A request for all partitions gets those that needed an election: none. From version 3 on it lists their topics, as Kafka does.
+  /// A request for all partitions gets those that needed an election: none. It lists their topics, as Kafka does.
   func electLeaders(_ request: ElectLeadersRequest, _ call: KafkaCall) {
     if let refusal = placementRefusal(call) {
       let topics = (request.topics ?? []).map { topic in
@@ -21,7 +21,7 @@ extension KafkaHandlers {
       .electionNotNeeded, "one member leads all partitions: 'logctl cluster transfer' chooses another")
     broker.catalog.awaitTopics(request.topics?.map(\.name) ?? []) { [self] unconfirmed in
       guard let topics = request.topics else {
-        guard servesKafka4, broker.catalog.table != nil else { return call.answer(ElectLeadersRequest.self, .init()) }
+        guard broker.catalog.table != nil else { return call.answer(ElectLeadersRequest.self, .init()) }
         let (catalog, caller) = (broker.catalog.view, call.caller)
         return call.answer(ElectLeadersRequest.self, rows: catalog.table.partitions.count) {
           let all = catalog.partitions(nil, shownTo: caller)

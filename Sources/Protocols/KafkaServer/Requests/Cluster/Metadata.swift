@@ -77,8 +77,6 @@ extension KafkaHandlers {
 
   /// How a topic that was not created on first use can come to exist.
   private func remedy(forMissing name: TopicName, _ request: MetadataRequest) -> String {
-    let version = broker.catalog.clusterVersion
-    guard version.has(.topics) else { return "\(BrokerError.unsupported(version))" }
     let create = "create it with 'logctl topics create \(name)'"
     guard let autoCreator = broker.topicAdmin.autoCreator else {
       return "\(create), or start logd with --kafka-auto-create 1 to create topics on first use"

@@ -5,14 +5,12 @@ import LogFormat
 import ReplicatedState
 
 extension KafkaHandlers {
-  /// The levels follow from the cluster's version, which only 'logctl cluster' raises. So this request changes
-  /// nothing, any member can answer, and a dry run gets the same answer.
+  /// The levels are fixed. So this request changes nothing, any member can answer, and a dry run gets the same answer.
   func updateFeatures(_ request: UpdateFeaturesRequest, _ call: KafkaCall) {
     var response = UpdateFeaturesRequest.Response()
     do throws(BrokerError) {
       try broker.gate.permit(.administerCluster, to: call.caller)
-      let features = ApiVersionsRequest.Feature.all(at: level)
-      if let refusal = request.updates.lazy.compactMap({ $0.refusal(given: features) }).first {
+      if let refusal = request.updates.lazy.compactMap(\.refusal).first {
         response.refuse(refusal)
       } else {
         response.results = request.updates.uniqued(on: \.feature).map { update in .with { $0.feature = update.feature }
@@ -25,7 +23,8 @@ extension KafkaHandlers {
 
 extension UpdateFeaturesRequest.Update {
   /// nil: the feature has this level already. One that ApiVersions does not list has level 0.
-  func refusal(given features: [ApiVersionsRequest.Feature]) -> KafkaFailure? {
+  var refusal: KafkaFailure? {
+    let features = ApiVersionsRequest.Feature.all
     let present = features.first { $0.name == feature }?.level ?? 0
     let reason: String
     if !Self.kinds.contains(kind) {
@@ -34,10 +33,6 @@ extension UpdateFeaturesRequest.Update {
       reason = "a level is 0 or more"
     } else if level < present {
       reason = "its level \(present) follows from the cluster's version, which cannot be lowered"
-    } else if level > present,
-      ApiVersionsRequest.Feature.all(at: .queues).contains(where: { $0.name == feature && $0.level == level })
-    {
-      reason = BrokerError.needs(.queues).description
     } else if level > present {
       let levels = features.map { "\($0.name)=\($0.level)" }.joined(separator: ", ")
       reason = "this release of ProgLog has only \(levels), and the cluster uses these already"

@@ -23,11 +23,6 @@ extension KafkaHandlers {
         coordinator.message = error.description
         return coordinator
       }
-      guard broker.groups.areSupported else {
-        (coordinator.error, coordinator.message) = (.coordinatorNotAvailable, ProduceError.noTopics.description)
-        report(ProduceError.noTopics.description, "version", call.address)
-        return coordinator
-      }
       (coordinator.broker, coordinator.host, coordinator.port) = (leader.id, leader.host, leader.port)
       return coordinator
     } then: { coordinators in

@@ -4,11 +4,6 @@ import KafkaProtocol
 
 /// The part of DescribeConfigs and of both AlterConfigs that is about groups.
 extension KafkaHandlers {
-  /// Before cluster version 4, a group is a resource of an unknown type.
-  func hasGroupSettings(_ resource: ConfigResource) -> Bool {
-    resource.type == ConfigResource.group && level == .queues
-  }
-
   func configs(
     ofGroup name: String, withDocumentation: Bool, _ call: KafkaCall
   ) throws(KafkaFailure) -> [DescribeConfigsRequest.Config] {

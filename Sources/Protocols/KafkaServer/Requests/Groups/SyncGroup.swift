@@ -7,7 +7,7 @@ extension KafkaHandlers {
     func refuse(_ error: KafkaErrorCode) { call.answer(SyncGroupRequest.self, .with { $0.error = error }) }
     withGroup(request.group, call, orElse: refuse) { [self] group in
       // Version 5 has these fields so that a member with another idea of the protocol is noticed.
-      if isStrict, call.header.version >= 5, request.protocolType == nil || request.protocolName == nil {
+      if call.header.version >= 5, request.protocolType == nil || request.protocolName == nil {
         return refuse(.inconsistentGroupProtocol)
       }
       group.sync(request) { call.answer(SyncGroupRequest.self, $0) }

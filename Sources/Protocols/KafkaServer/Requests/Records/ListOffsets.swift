@@ -13,10 +13,10 @@ extension KafkaHandlers {
   func listOffsets(_ request: ListOffsetsRequest, _ call: KafkaCall) {
     // Make sure that all earlier acknowledged writes are visible, in all partitions.
     confirmEnd(for: call) { [self] unconfirmed in
-      call.work.compute(rows: request.topics.partitionCount()) { [isStrict] in
+      call.work.compute(rows: request.topics.partitionCount()) {
         var request = request
         var repeated: Set<PartitionName> = []
-        for index in request.topics.indices where isStrict {
+        for index in request.topics.indices {
           let name = request.topics[index].name
           repeated.formUnion(
             request.topics[index].partitions.removeRepeated { PartitionName(topic: name, index: Int($0.index)) })
@@ -41,10 +41,7 @@ extension KafkaHandlers {
         guard !repeated.contains(PartitionName(topic: wanted.0, index: Int(wanted.1.index))) else {
           throw .namedTwice("this partition")
         }
-        // Before cluster version 3, every version could ask for the largest timestamp.
-        if call.header.version < ListOffsetsRequest.firstVersion(with: wanted.1.time),
-          isStrict || wanted.1.time != ListOffsetsRequest.newest
-        {
+        if call.header.version < ListOffsetsRequest.firstVersion(with: wanted.1.time) {
           throw KafkaFailure(.unsupportedVersion, "this version cannot ask for timestamp \(wanted.1.time)")
         }
         find(

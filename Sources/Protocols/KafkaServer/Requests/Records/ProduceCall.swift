@@ -327,7 +327,7 @@ final class ProduceCall {
         throw KafkaFailure(
           .invalidRequiredAcks, "acks is \(request.acks): use all, 1 or 0; here 1 waits for a quorum too")
       }
-      if handlers.isStrict { try Self.check(batch, for: write.partition, sentIn: call.header.version) }
+      try Self.check(batch, for: write.partition, sentIn: call.header.version)
       broker.appender.append(
         batch, to: write.partition, write.rules, transactionalID: request.transactionalID, by: call.caller,
         trace: call.trace, receiver: receiver)

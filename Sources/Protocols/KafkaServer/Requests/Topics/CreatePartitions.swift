@@ -6,7 +6,7 @@ import ReplicatedState
 extension KafkaHandlers {
   func createPartitions(_ request: CreatePartitionsRequest, _ call: KafkaCall) {
     var request = request
-    let repeated = isStrict ? request.topics.removeRepeated(by: \.name) : []
+    let repeated = request.topics.removeRepeated(by: \.name)
     var response = CreatePartitionsRequest.Response()
     response.topics = request.topics.map { topic in
       var result = CreatePartitionsRequest.TopicResult()
@@ -22,7 +22,7 @@ extension KafkaHandlers {
           throw KafkaFailure(
             .invalidPartitions, "topic \"\(topic.name)\" has \(topic.partitions.count) partitions already")
         }
-        if self.isStrict, let assignments = wanted.assignments {
+        if let assignments = wanted.assignments {
           let added = Int(wanted.partitions) - topic.partitions.count
           guard assignments.count == added else {
             throw KafkaFailure(

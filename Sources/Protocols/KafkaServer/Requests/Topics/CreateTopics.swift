@@ -13,7 +13,7 @@ extension KafkaHandlers {
 
   func createTopics(_ request: CreateTopicsRequest, _ call: KafkaCall) {
     var request = request
-    let repeated = isStrict ? request.topics.removeRepeated(by: \.name) : []
+    let repeated = request.topics.removeRepeated(by: \.name)
     var response = CreateTopicsRequest.Response()
     response.topics = request.topics.map { topic in
       var result = CreateTopicsRequest.TopicResult()
@@ -30,7 +30,7 @@ extension KafkaHandlers {
           throw KafkaFailure(.topicAlreadyExists, "topic \"\(name)\" already exists")
         }
         try self.check(factor: topic.replicationFactor)
-        if self.isStrict { try self.checkAssignments(of: topic, call) }
+        try self.checkAssignments(of: topic, call)
         return .create(
           name, id: self.environment.randomTopicID(), partitions: self.partitions(of: topic),
           settings: try self.settings(of: topic))
@@ -98,7 +98,7 @@ extension KafkaHandlers {
 
   private func settings(of topic: CreateTopicsRequest.Topic) throws(KafkaFailure) -> TopicSettings {
     var settings = TopicSettings()
-    if isStrict, let config = topic.configs.first(where: { $0.value == nil }) {
+    if let config = topic.configs.first(where: { $0.value == nil }) {
       throw .noValue(.invalidConfig, of: config.name)
     }
     // The last value of a setting counts. Applying each of thousands would hold the event loop.
@@ -106,7 +106,7 @@ extension KafkaHandlers {
       try set(config.name, config.value, in: &settings)
     }
     let factor = topic.assignments.first?.brokers.count ?? Int(topic.replicationFactor)
-    if keepsSettings, factor > 0 { settings.listedReplicas = factor }
+    if factor > 0 { settings.listedReplicas = factor }
     return settings
   }
 

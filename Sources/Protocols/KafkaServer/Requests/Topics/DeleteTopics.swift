@@ -7,7 +7,7 @@ import ReplicatedState
 extension KafkaHandlers {
   func deleteTopics(_ request: DeleteTopicsRequest, _ call: KafkaCall) {
     var request = request
-    let repeated = isStrict ? request.topics.removeRepeated(by: \.self) : []
+    let repeated = request.topics.removeRepeated(by: \.self)
     var response = DeleteTopicsRequest.Response()
     response.topics = request.topics.map { topic in
       var result = DeleteTopicsRequest.TopicResult()
@@ -23,7 +23,7 @@ extension KafkaHandlers {
         guard wanted.name != nil || wanted.id != .none else {
           throw KafkaFailure(.invalidRequest, "give the name or the ID of the topic")
         }
-        guard !self.isStrict || wanted.name == nil || wanted.id == .none else {
+        guard wanted.name == nil || wanted.id == .none else {
           throw KafkaFailure(.invalidRequest, "give only the name or only the ID of the topic")
         }
         guard let name = wanted.name ?? self.broker.catalog.name(of: TopicID(wanted.id))?.rawValue else {

@@ -37,7 +37,7 @@ extension KafkaHandlers {
   private func describe(
     _ resource: ConfigResource, in catalog: CatalogView, withDocumentation: Bool, _ call: KafkaCall
   ) throws(KafkaFailure) -> [DescribeConfigsRequest.Config] {
-    if hasGroupSettings(resource) {
+    if resource.type == ConfigResource.group {
       return try configs(ofGroup: resource.name, withDocumentation: withDocumentation, call)
     }
     let topic = resource.type == ConfigResource.topic ? catalog.lookUp(resource.name) : nil
@@ -47,7 +47,7 @@ extension KafkaHandlers {
         $0.isReadOnly = resource.type != ConfigResource.topic
         ($0.type, $0.source) = (config.type, config.source.code)
         if topic != nil, config.source == .cluster { $0.source = Self.dynamicDefaultSource }
-        if withDocumentation, keepsSettings, let topic {
+        if withDocumentation, let topic {
           $0.documentation = TopicConfigs.documentation(
             of: config.name, in: topic.settings, highestBatchLimit: broker.highestBatchLimit)
         } else if withDocumentation, resource.type == ConfigResource.broker {
@@ -63,14 +63,14 @@ extension KafkaHandlers {
     if resource.type == ConfigResource.broker {
       if let refusal = refusal(of: .seeBrokerSettings, call) { throw refusal }
       let id = Int32(resource.name)
-      guard !isStrict || resource.name.isEmpty || id.map(cluster(for: call).replicas.contains) == true else {
+      guard resource.name.isEmpty || id.map(cluster(for: call).replicas.contains) == true else {
         throw KafkaFailure(.invalidRequest, "name one of the brokers \(cluster(for: call).replicas), or none for all")
       }
       // Tools take the settings of no particular broker for those that somebody has set for the whole cluster.
-      return configs(ofBroker: id, call).filter { !isStrict || id != nil || $0.source == .cluster }
+      return configs(ofBroker: id, call).filter { id != nil || $0.source == .cluster }
     }
     guard resource.type == ConfigResource.topic else {
-      throw KafkaFailure(.invalidRequest, "only topics and brokers have settings, and groups from cluster version 4 on")
+      throw KafkaFailure(.invalidRequest, "only topics, brokers and groups have settings")
     }
     do throws(BrokerError) {
       try broker.gate.permit(.seeTopicSettings, on: resource.name, to: call.caller)

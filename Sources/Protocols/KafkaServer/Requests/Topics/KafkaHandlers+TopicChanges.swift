@@ -13,13 +13,6 @@ extension KafkaHandlers {
 
   typealias Outcome = Result<Void, KafkaFailure>
 
-  /// Whether topics keep all of Kafka's settings and their replication factor.
-  var keepsSettings: Bool { broker.catalog.clusterVersion.has(.keptSettings) }
-
-  /// Whether a request that contradicts itself is refused, as in Kafka. Earlier releases guessed, and a cluster goes on doing so until its
-  /// version is raised.
-  var isStrict: Bool { servesKafka4 }
-
   /// Performs one operation after the other, so that each is judged with those before it.
   func carryOut<Wanted>(
     _ wanted: [Wanted], _ call: KafkaCall, onlyChecks: Bool,
@@ -42,9 +35,8 @@ extension KafkaHandlers {
       if let unconfirmed {
         return completion(wanted.map { _ in .failure(KafkaFailure(.notController, unconfirmed.description)) })
       }
-      // A request that may name a topic twice needs the outcome of each change before the next.
       call.inRounds(
-        wanted, atOnce: self.isStrict ? KafkaCall.changesAtOnce : 1,
+        wanted, atOnce: KafkaCall.changesAtOnce,
         { wanted, done in do throws(KafkaFailure) { try step(wanted, done) } catch { done(.failure(error)) } },
         then: completion)
     }
@@ -71,22 +63,19 @@ extension KafkaHandlers {
     groupEdits: @escaping ([Config]) throws(KafkaFailure) -> [String: String?],
     then answer: @escaping (IncrementalAlterConfigsRequest.Response) -> Void
   ) {
-    let repeated = isStrict ? wanted.repeated(by: \.resource) : []
+    let repeated = wanted.repeated(by: \.resource)
     carryOut(
       wanted, call,
       step: { wanted, done throws(KafkaFailure) in
         guard !repeated.contains(wanted.resource) else { throw .namedTwice("this resource") }
-        let entries = self.isStrict ? wanted.configs.map(entry) : []
+        let entries = wanted.configs.map(entry)
         if let name = entries.repeated(by: \.name).min() { throw .namedTwice("\(name.prefix(255))") }
         if let name = entries.first(where: \.lacksValue)?.name { throw .noValue(.invalidRequest, of: name) }
-        if self.hasGroupSettings(wanted.resource) {
+        if wanted.resource.type == ConfigResource.group {
           let edits = try groupEdits(wanted.configs)
           return self.configure(group: wanted.resource.name, edits, call, onlyChecks: onlyChecks, completion: done)
         }
         guard wanted.resource.type == ConfigResource.topic else {
-          if wanted.resource.type == ConfigResource.group {
-            throw KafkaFailure(.invalidRequest, BrokerError.needs(.queues).description)
-          }
           if wanted.resource.type == ConfigResource.broker, !wanted.configs.isEmpty,
             wanted.configs.allSatisfy({ Self.throttles.contains(entry($0).name) })
           {
@@ -110,10 +99,7 @@ extension KafkaHandlers {
   func set(
     _ name: String, _ value: String?, in settings: inout TopicSettings
   ) throws(KafkaFailure) {
-    do throws(TopicConfigs.Refusal) {
-      try keepsSettings
-        ? TopicConfigs.keep(name, as: value, in: &settings) : TopicConfigs.set(name, to: value, in: &settings)
-    } catch {
+    do throws(TopicConfigs.Refusal) { try TopicConfigs.keep(name, as: value, in: &settings) } catch {
       throw KafkaFailure(.invalidConfig, error.description)
     }
   }

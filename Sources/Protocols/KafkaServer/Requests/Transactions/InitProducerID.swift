@@ -6,7 +6,7 @@ import ReplicatedState
 extension KafkaHandlers {
   func initProducer(_ request: InitProducerIDRequest, _ call: KafkaCall) {
     // Taken for a new instance, it would fence the producer that it may have come from.
-    if isStrict, (request.producerID < 0) != (request.epoch < 0) {
+    if (request.producerID < 0) != (request.epoch < 0) {
       return call.answer(
         InitProducerIDRequest.self, .with { ($0.error, $0.producerID, $0.epoch) = (.invalidRequest, -1, -1) })
     }
