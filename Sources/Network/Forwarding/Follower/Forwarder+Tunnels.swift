@@ -26,7 +26,7 @@ extension Forwarder {
     func attempt() {
       let decision = decision
       if now >= lastChance, var metadata = refusal {
-        metadata["what_to_do"] = "upgrade the leader if it is older, and give all members this listener"
+        metadata["what_to_do"] = "give all members this listener"
         warn("the leader does not take the clients of a Kafka listener", metadata)
       }
       guard decision != .here, now < lastChance, client.isActive, let address = lease.client else {
@@ -70,8 +70,8 @@ extension Forwarder {
       handshake.run(with: dialer, on: client.eventLoop) { result in
         promise.completeWith(
           Result {
-            let (connection, welcome) = try result.get()
-            do { try Self.count(connection.channel, after: welcome, beside: lease, keeper) } catch {
+            let connection = try result.get()
+            do { try Self.count(connection.channel, beside: lease, keeper) } catch {
               connection.close()
               throw error
             }
@@ -86,7 +86,7 @@ extension Forwarder {
 
   /// Counts both sockets of a tunnel for its user. Until the leader names that, they wait as any connection does before its login.
   private static func count(
-    _ tunnel: any Channel, after welcome: ForwardingFrame.Welcome, beside lease: ConnectionLease,
+    _ tunnel: any Channel, beside lease: ConnectionLease,
     _ keeper: ConnectionKeeper
   ) throws {
     let tunnelLease = keeper.admit(tunnel, on: .kafka)
@@ -94,8 +94,6 @@ extension Forwarder {
     func activate(user: String?) throws {
       if let refusal = lease.activate(user: user) ?? tunnelLease.activate(user: user) { throw refusal }
     }
-    // A leader of release 0.4.0 names nobody, so the client's address has the share.
-    guard welcome == .loginFollows else { return try activate(user: nil) }
     try tunnel.pipeline.syncOperations.addHandler(TunnelLoginReader(onLogin: activate))
   }
 }

@@ -114,8 +114,8 @@ package final class Forwarder {
       if dialedTerm == term { dialedTerm = nil }
       switch result {
       case .failure(let failure): note(failure, of: handshake)
-      case .success((let connection, _)) where term != broker.leaderStatus.term: connection.close()
-      case .success((let connection, _)):
+      case .success(let connection) where term != broker.leaderStatus.term: connection.close()
+      case .success(let connection):
         link = LeaderLink(connection, to: handshake.leader, term: term) { [weak self] call in
           guard let self else { return }
           route.noteUnavailable(in: term, at: now)
@@ -167,7 +167,7 @@ package final class Forwarder {
       route.noteRefusal(in: term, at: now)
       metadata["why"] = "\(reason)"
       metadata["what_to_do"] =
-        "if no election follows, upgrade the leader or see its log; until then clients must call it themselves"
+        "if no election follows, see the leader's log; until then clients must call it themselves"
     }
     warn("cannot forward to the leader", metadata)
   }

@@ -16,7 +16,7 @@ struct LeaderHandshake: Sendable {
     case refused(String)
   }
 
-  typealias Outcome = Result<(connection: FrameHandler, welcome: ForwardingFrame.Welcome), Failure>
+  typealias Outcome = Result<FrameHandler, Failure>
 
   let leader: String
   let address: String
@@ -44,14 +44,14 @@ struct LeaderHandshake: Sendable {
       completion(
         .failure(
           error as? Failure
-            ?? .refused("it closed the connection, because it has stopped or its release cannot forward\(cause)")))
+            ?? .refused("it closed the connection, perhaps because it has stopped\(cause)")))
     }
     connection.onFrame = { frame in
       switch frame {
-      case .welcome(let welcome) where welcome == .accepted || welcome == .loginFollows:
+      case .welcome(.accepted), .welcome(.loginFollows):
         timer.cancel()
         connection.onClose = nil
-        completion(.success((connection, welcome)))
+        completion(.success(connection))
       case .welcome(.notLeader): throw Failure.unavailable("it no longer leads")
       case .welcome(.noListener): throw Failure.refused("it has no such listener, or one with other security")
       default: throw Failure.refused("it does not know this node as a member")

@@ -36,7 +36,7 @@ struct LeaderRoute {
   /// Notes that the leader could not be reached or takes no writes. It may be about to get a successor.
   mutating func noteUnavailable(in term: Term, at now: NIODeadline) { setback = (term, now + Self.redialDelay, .wait) }
 
-  /// Notes that the leader takes nothing from this member, as one of an earlier release does.
+  /// Notes that the leader takes nothing from this member, as when it does not know the member.
   mutating func noteRefusal(in term: Term, at now: NIODeadline) {
     if firstRefusal?.term != term { firstRefusal = (term, now) }
     // A process that is being killed closes a new connection too, but only for a moment.

@@ -11,7 +11,7 @@ package import Transport
 package final class ForwardingServer {
   package typealias TunnelEnd = (BridgedChannel) throws -> Void
 
-  /// A member sends this to the gRPC port ahead of TLS. Earlier releases close such a connection.
+  /// A member sends this to the gRPC port ahead of TLS.
   package static let protocolByte: UInt8 = 0x02
   /// For the TLS handshake and the greeting together.
   private static let greetingTimeout = TimeAmount.seconds(10)
@@ -76,7 +76,6 @@ package final class ForwardingServer {
     let isMember = status.configuration?.members.contains { $0.peer.id.name == greeting.member } ?? false
     guard isMember, status.clusterID == greeting.clusterID else { return .notMember }
     guard greeting.client != nil, !hasTunnelEnd else { return .accepted }
-    // Earlier releases name no listener, and know no other answer.
     return greeting.listener == nil ? .notLeader : .noListener
   }
 

@@ -6,7 +6,7 @@ package struct ForwardedCall: Sendable {
   package enum API: UInt8, Sendable {
     case grpc = 1
     case http = 2
-    /// The schema registry. Cluster version 5.
+    /// The schema registry.
     case registry = 3
   }
 

@@ -12,10 +12,9 @@ enum ForwardingFrame {
     var term: Term
     /// The Kafka client whose bytes follow. nil: calls follow.
     var client: SocketAddress?
-    /// Whether the member asks for that client's user. Release 0.4.0 ignores this, and never asks.
+    /// Whether the member asks for that client's user. It does so for every client.
     var wantsLogin = false
-    /// The listener that the client came to, in the words of Kafka's server. nil stands for the only one that earlier
-    /// releases pass on. They refuse a greeting that names one, because it is a frame of another kind.
+    /// The listener that the client came to, in the words of Kafka's server. nil stands for the default one.
     var listener: String?
   }
 

@@ -3,7 +3,7 @@ import NIOCore
 
 /// The question of a busy leader to a follower: how many connections of these clients are reading from it?
 ///
-/// It travels as a ``ForwardedRequest``. Release 0.4.0 refuses that, and so gets no consumers.
+/// It travels as a ``ForwardedRequest``.
 struct RollCall: Fields, Hashable {
   /// Kafka's own API keys are not negative.
   static let api: Int32 = -1

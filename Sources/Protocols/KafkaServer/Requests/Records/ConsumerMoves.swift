@@ -13,7 +13,7 @@ final class ConsumerMoves {
   static let checkInterval = TimeAmount.milliseconds(250)
   /// A follower gets no consumers if its last answer is older.
   private static let answerLifetime = TimeAmount.seconds(2)
-  /// A follower that has refused a roll call is down, or runs release 0.4.0.
+  /// A follower that has refused a roll call may be down.
   private static let retryInterval = TimeAmount.seconds(1)
 
   var load: LeaderLoad
