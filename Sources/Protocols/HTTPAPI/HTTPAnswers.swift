@@ -264,8 +264,7 @@ package struct HTTPAnswers: Sendable {
     case .recordTooLarge, .batchTooLarge: .contentTooLarge
     case .invalidBatch: .badRequest
     case .overloaded, .shuttingDown, .leadershipLost, .notReady, .oldVersion, .tooManyProducers, .memoryFull,
-      .groupsFull,
-      .transaction:
+      .groupsFull, .transaction:
       .serviceUnavailable
     case .partitionDeleted: .notFound
     // Sent to a server that cannot answer for the log at the moment (RFC 9110 §15.5.20).

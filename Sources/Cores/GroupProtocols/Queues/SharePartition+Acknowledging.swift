@@ -46,9 +46,8 @@ extension SharePartition {
   private func renewing(_ lock: RecordLocks.Lock) -> [Transition] {
     // A lock lacks its hash if it was granted before key order was switched on, or before cluster version 6.
     guard !settings.hasKeyOrder else { return storing(lock, from: .renewal) }
-    return storedLocks(of: lock.offsets).map { offsets, milliseconds, _ in
-      Transition(step: QueueStep(offsets, .renewed(lock.worker, milliseconds: milliseconds)), origin: .renewal)
-    }
+    let step = QueueStep(lock.offsets, .renewed(lock.worker, milliseconds: settings.lockMilliseconds))
+    return [Transition(step: step, origin: .renewal)]
   }
 
   /// Keeps a worker's reason if its acknowledgement of one record leads to a dead letter.

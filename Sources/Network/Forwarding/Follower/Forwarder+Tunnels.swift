@@ -85,10 +85,7 @@ extension Forwarder {
   }
 
   /// Counts both sockets of a tunnel for its user. Until the leader names that, they wait as any connection does before its login.
-  private static func count(
-    _ tunnel: any Channel, beside lease: ConnectionLease,
-    _ keeper: ConnectionKeeper
-  ) throws {
+  private static func count(_ tunnel: any Channel, beside lease: ConnectionLease, _ keeper: ConnectionKeeper) throws {
     let tunnelLease = keeper.admit(tunnel, on: .kafka)
     if let client = lease.client { tunnelLease.attribute(to: client) }
     func activate(user: String?) throws {

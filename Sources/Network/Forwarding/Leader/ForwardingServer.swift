@@ -76,6 +76,7 @@ package final class ForwardingServer {
     let isMember = status.configuration?.members.contains { $0.peer.id.name == greeting.member } ?? false
     guard isMember, status.clusterID == greeting.clusterID else { return .notMember }
     guard greeting.client != nil, !hasTunnelEnd else { return .accepted }
+    // A member would take a refusal of the default listener for a refusal of all its calls.
     return greeting.listener == nil ? .notLeader : .noListener
   }
 

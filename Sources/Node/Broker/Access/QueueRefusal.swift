@@ -27,8 +27,8 @@ package enum QueueRefusal: Hashable, Sendable, CustomStringConvertible {
     case .noTopics(let name):
       "queue \(name.debugDescription) has no topic: undelete its topic, or add one with 'logctl queues alter --add-topic'"
     case .lockEnded:
-      "the lock has ended: it expired, the record was acknowledged already, or the leader changed before cluster "
-        + "version 5. A record that is not finished is delivered again"
+      "the lock has ended: it expired, or the record was acknowledged already. "
+        + "A record that is not finished is delivered again"
     case .renewalDisabled: "the queue does not allow renewals: set share.renew.acknowledge.enable to true"
     }
   }

@@ -95,8 +95,8 @@ extension QueueHandle {
       guard let topic = log.topics?.topic(of: part.partition), topic.settings.needsKeys else { continue }
       throw .queue(
         .topicRefused(
-          "topic \"\(topic.name)\" is compacted, so an old job would replace the newer value of its key: do not append")
-      )
+          "topic \"\(topic.name)\" is compacted, so an old job would replace the newer value of its key: "
+            + "do not append"))
     }
   }
 }

@@ -6,7 +6,7 @@ struct TunnelTarget: Equatable {
   var listener: String
   var security: ListenerSecurity
 
-  /// Returns the text for a greeting, or nil for the listener that earlier releases pass on without naming it.
+  /// Returns the text for a greeting, or nil for the default listener, which members pass on without naming it.
   ///
   /// - Parameter usual: the security of a listener that does not choose its own.
   func text(usual: ListenerSecurity) -> String? {
