@@ -14,7 +14,8 @@ import Testing
     /// The leader of term 6 of cluster "a" has adopted `hold`.
     init(_ version: ClusterVersion = .version4, hold: RetentionHold? = RetentionTableTests.hold) {
       apply(RecordBatch(clusterVersion: version))
-      run(.adopt(cluster: "a", term: Term(6), hold: hold, erasedBefore: time, requestedIndex: LogIndex(1)))
+      run(.adopt(cluster: "a", term: Term(6), hold: hold, erasedBefore: time))
+      run(.requestErasure(before: LogIndex(1)))
     }
 
     mutating func apply(_ entry: RecordBatch) {
@@ -74,7 +75,7 @@ import Testing
     ]
     let outdated: [RetentionCommand] = [
       .requestErasure(before: LogIndex(2)), .finishErasure(before: LogIndex(0), time: Timestamp(microseconds: 1)),
-      .adopt(cluster: "a", term: Term(7), hold: Self.hold, erasedBefore: nil, requestedIndex: LogIndex(0)),
+      .adopt(cluster: "a", term: Term(7), hold: Self.hold, erasedBefore: nil),
     ]
     let counts = (commands + commands + outdated).map { history.run($0) }
     #expect(counts == [1, 1, 1, 0, 0, 0, 0, 0, 0])
@@ -101,7 +102,7 @@ import Testing
     var history = History(hold: old)
     history.run(
       .adopt(
-        cluster: "b", term: Term(9), hold: restored, erasedBefore: nil, requestedIndex: LogIndex(0), clocks: clocks))
+        cluster: "b", term: Term(9), hold: restored, erasedBefore: nil, clocks: clocks))
     #expect(history.state.retention.hold == (keepsOld ? old : restored))
   }
 
@@ -109,7 +110,7 @@ import Testing
   func `A restore holds, and keeps a longer hold of its backup`(state: RetentionHold.State, until: Int, kept: Int) {
     var history = History(hold: RetentionHold(state, until: Int64(until), term: 6, sequence: 1))
     let restored = RetentionHold(.restored, until: 500)
-    history.run(.adopt(cluster: "b", term: Term(9), hold: restored, erasedBefore: nil, requestedIndex: LogIndex(0)))
+    history.run(.adopt(cluster: "b", term: Term(9), hold: restored, erasedBefore: nil))
     let table = history.state.retention
     #expect(table.hold?.until == Int64(kept) && table.hold?.wasEnded == false && table.erasedBefore == Self.time)
   }

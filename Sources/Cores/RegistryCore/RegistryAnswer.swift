@@ -48,7 +48,6 @@ package struct RegistryRefusal: Error {
     static let referenced = Code(42206)
     static let invalidSubject = Code(42208)
     package static let tooLarge = Code(42209)
-    package static let needsUpgrade = Code(50301)
     package static let unavailable = Code(50302)
 
     var status: Int { rawValue < 1000 ? rawValue : rawValue / 100 }

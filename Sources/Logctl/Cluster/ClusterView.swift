@@ -67,7 +67,8 @@ struct ClusterView {
 
   private static func versionProblems(of best: NodeReport?) -> [String] {
     let oldest = ClusterVersion.oldestServed.rawValue
-    guard let version = best?.clusterVersion, version < oldest else { return [] }
+    // A node that does not know what is committed reports version 1.
+    guard best?.state == .leader, let version = best?.clusterVersion, version < oldest else { return [] }
     return [
       "the cluster has version \(version), and this release serves clients only from version \(oldest) on: "
         + "run 'logctl cluster upgrade'"

@@ -200,8 +200,6 @@ package struct MergeJob: Hashable, Sendable {
     case uncompressedRemainders = 1
     /// The rest of a batch keeps its codec, and ``MergeJob/finishedJobs`` are removed.
     case keptCodecs = 2
-
-    package init(_ version: ClusterVersion) { self = version.has(.keptCodecs) ? .keptCodecs : .uncompressedRemainders }
   }
 
   /// Every checkpoint has the last job, with 16 bytes for each range of its ``finishedJobs``.

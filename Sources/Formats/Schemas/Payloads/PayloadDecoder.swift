@@ -40,7 +40,7 @@ package enum PayloadDecoder: Sendable {
       let request = SchemaRequest(identifier: identifier, origin: .init(subject: subject, mayBeNumber: mayBeNumber))
       do { return try await Self.decode(bytes, header: header, by: registry.schema(for: request)) } catch {
         let failure = error as? RegistryFailure
-        let isUnknown = [.notFound, .absent, RegistryCache.tooManyMisses].contains(failure)
+        let isUnknown = [.notFound, RegistryCache.tooManyMisses].contains(failure)
         if isKey, mayBeNumber, isUnknown || registry.isImplied { return .plain }
         if isUnknown, registry.isImplied { return .plain }
         return .undecodable(reason: "schema \(identifier): \(failure?.reason ?? "\(error)")")

@@ -2,9 +2,8 @@ import Basics
 
 /// The registry that is built into a cluster. It is the only one that this module changes.
 package struct ClusterRegistry: Sendable {
-  /// Gives nil if the cluster has no registry.
   package typealias Send =
-    @Sendable (_ method: String, _ target: String, _ body: [UInt8]) async throws -> (status: Int, body: [UInt8])?
+    @Sendable (_ method: String, _ target: String, _ body: [UInt8]) async throws -> (status: Int, body: [UInt8])
 
   package struct Refusal: Error, CustomStringConvertible {
     /// HTTP's status.
@@ -91,7 +90,7 @@ package struct ClusterRegistry: Sendable {
   @discardableResult
   private func call(_ method: String, _ target: String, _ body: [ExactJSON.Member]? = nil) async throws -> ExactJSON {
     let bytes = body.map { Array(ExactJSON.object($0).text.utf8) } ?? []
-    guard let answer = try await send(method, target, bytes) else { throw RegistryFailure.absent }
+    let answer = try await send(method, target, bytes)
     if answer.status == 200 { return try ExactJSON(parsing: answer.body) }
     let message = (try? ExactJSON(parsing: answer.body))?["message"]?.string
     throw Refusal(

@@ -18,8 +18,6 @@ struct RegistryFailure: Error, Equatable, CustomStringConvertible {
 
 extension RegistryFailure {
   static let notFound = RegistryFailure(schema: "not found in the registry")
-  static let absent = RegistryFailure(
-    schema: "the cluster has no schema registry before its version 5; see 'logctl cluster upgrade --help'")
 
   init(schema reason: String) { self.init(scope: .schema, reason: reason, description: reason) }
 }

@@ -37,23 +37,21 @@ package struct SchemaClashes: Sendable {
     do {
       try await requireReading(topic)
       return try await highestID() != nil
-    } catch { return error as? RegistryFailure != .absent }
+    } catch { return true }
   }
 
   /// - Throws: if a registry does not respond, or the login may not read the cluster's schemas.
   package func verdict(on sighting: SchemaSightings.Sighting, of topic: String) async throws -> Verdict {
     let request = SchemaRequest(identifier: sighting.identifier)
-    do {
-      let here = try await target.text(for: request)
-      if here == nil { try await requireReading(topic) }
-      guard let source, let there = try await source.text(for: request) else {
-        return try await verdict(withoutSourceOn: sighting, isHere: here != nil)
-      }
-      if let here, Self.isSame(here, there) { return .harmless }
-      if sighting.isDoubtful, try await !source.reads(sighting, for: request) { return .harmless }
-      guard here == nil else { return .taken(try await target.subjects(of: sighting.identifier)) }
-      return try await mayBeGivenOut(sighting.identifier) ? .unclaimed : .absent
-    } catch let failure as RegistryFailure where failure == .absent { return .unknown }
+    let here = try await target.text(for: request)
+    if here == nil { try await requireReading(topic) }
+    guard let source, let there = try await source.text(for: request) else {
+      return try await verdict(withoutSourceOn: sighting, isHere: here != nil)
+    }
+    if let here, Self.isSame(here, there) { return .harmless }
+    if sighting.isDoubtful, try await !source.reads(sighting, for: request) { return .harmless }
+    guard here == nil else { return .taken(try await target.subjects(of: sighting.identifier)) }
+    return try await mayBeGivenOut(sighting.identifier) ? .unclaimed : .absent
   }
 
   /// A schema that reads a record need not be its own, even in the topic's subject, so nothing here counts as proof.

@@ -45,13 +45,7 @@ package final class SchemaRegistry: Sendable {
   package var problem: String? { cache.withLock { $0.problem?.description } }
 
   package func subjects() async throws -> [String] {
-    try await ask {
-      do {
-        return try await $0.get("/subjects")?.asArray().compactMap(\.string).sorted() ?? []
-      } catch let failure as RegistryFailure where failure == .absent {
-        return []
-      }
-    }
+    try await ask { try await $0.get("/subjects")?.asArray().compactMap(\.string).sorted() ?? [] }
   }
 
   /// Never cached, because the latest version changes.

@@ -45,7 +45,7 @@ extension QueueHandle {
       notes.rememberFinished(
         leftBy: others, in: group?.partitions ?? [:], entryBytes: log.batchLimits.maximumBatchBytes)
     }
-    let recorded = notes.record(others, after: group?.partitions ?? [:], in: table, tracksNewPartitions: true)
+    let recorded = notes.record(others, after: group?.partitions ?? [:], in: table)
     let (result, unfinishedCount) = notes.skipFinished(in: recorded)
     notes.forgetFinished(goneFrom: table)
     try admit(unfinished: unfinishedCount)

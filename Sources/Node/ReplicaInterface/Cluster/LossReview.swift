@@ -9,8 +9,6 @@ package struct LossReview: Hashable, Sendable {
     case accepted
     /// These members have some of the entries.
     case copiesExist(on: [String])
-    /// These members run a release that cannot record a loss.
-    case olderMembers([String])
     case held
     /// The leader lacks merged files too, and so cannot tell which offsets the segments had.
     case lacksFiles

@@ -16,10 +16,9 @@ package protocol MemberFiles: Sendable {
 
   func read(_ request: LogPart.Request, from address: String, timeout: Duration) async throws -> LogPart
 
-  /// nil: the member's release has no notes.
   func exchange(
     _ note: RetentionNote, of cluster: String, with address: String, timeout: Duration
-  ) async throws -> NoteReceipt?
+  ) async throws -> NoteReceipt
 }
 
 /// A file that one member requests from another.

@@ -42,7 +42,7 @@ struct MergeDriver {
       first.committed.state.clusterVersion >= .oldestServed
     else {
       guard leader.stepDown() else { return }
-      return files.replica.updateFiles { ($0.retention.requestedIndex, $0.retention.diskProblem) = (LogIndex(0), nil) }
+      return files.replica.updateFiles { $0.retention.diskProblem = nil }
     }
     let trigger = trigger(in: first)
     guard leader.needsRound(trigger, at: files.now), let view = try await files.replica.confirmedFileView(), view.leads,

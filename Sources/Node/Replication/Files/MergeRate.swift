@@ -13,7 +13,7 @@ struct MergeRate {
 
   private(set) var bytesPerSecond: Int
   /// Merges that must keep up with the producers read at least this much.
-  private(set) var keepingUpBytesPerSecond = 0.0
+  private var keepingUpBytesPerSecond = 0.0
   private let isFixed: Bool
   private var sample: (bytes: UInt64, time: NIODeadline)?
 

@@ -39,9 +39,8 @@ package struct MemberFilesClient: MemberFiles {
 
   package func exchange(
     _ note: RetentionNote, of cluster: String, with address: String, timeout: Duration
-  ) async throws -> NoteReceipt? {
-    try await client(timeout).exchange(.init(note, of: cluster), at: NodeAddress(parsing: address)).map(
-      NoteReceipt.init)
+  ) async throws -> NoteReceipt {
+    NoteReceipt(try await client(timeout).exchange(.init(note, of: cluster), at: NodeAddress(parsing: address)))
   }
 
   private func client(_ timeout: Duration) -> AdminClient {

@@ -22,7 +22,7 @@ extension MemberReport {
     (damagedSegmentCount, activity) = (Int(message.damagedSegments), message.activity)
     let (first, end) = (LogIndex(message.firstIndex), LogIndex(message.firstSegmentEnd))
     firstSegment = end.rawValue > 0 && first <= end ? first..<end : nil
-    firstOffset = message.hasFirstOffset ? Offset(message.firstOffset) : nil
+    firstOffset = Offset(message.firstOffset)
     precedesTopics = message.precedesTopics
     committedStart = Offset(message.committedStart)
     clock = message.clock == 0 ? nil : Timestamp(microseconds: message.clock)
@@ -41,7 +41,6 @@ extension MemberReport {
     message.memoryLimitBytes = UInt64(memoryLimitBytes ?? 0)
     switch files.outcome {
     case .failed(let why): message.failure = why
-    // A leader of an earlier release needs a quorum for every merge, and abandons this one.
     case .leftToLeader: message.failure = ""
     case .made(let made):
       var bytes = ByteBuffer()
@@ -54,7 +53,7 @@ extension MemberReport {
     if let entries = firstSegment {
       (message.firstIndex, message.firstSegmentEnd) = (entries.lowerBound.rawValue, entries.upperBound.rawValue)
     }
-    if let firstOffset { message.firstOffset = firstOffset.rawValue }
+    message.firstOffset = firstOffset.rawValue
     message.precedesTopics = precedesTopics
     message.committedStart = committedStart.rawValue
     return message

@@ -214,9 +214,6 @@ extension LossReview {
         "nothing was changed, because \(members.joined(separator: ", ")) can supply lost records; "
         + "follow 'logctl cluster status'"
       return .failure(.admin(.failedPrecondition, .copiesExist, message))
-    case .olderMembers(let members):
-      let message = "nothing was changed: upgrade \(members.joined(separator: ", ")) first"
-      return .failure(.admin(.failedPrecondition, .versionRefused, message))
     case .held:
       let message = "nothing is deleted during a hold; 'logctl cluster resume' ends it"
       return .failure(.admin(.failedPrecondition, .held, message))

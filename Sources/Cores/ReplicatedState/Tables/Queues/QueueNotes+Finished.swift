@@ -30,7 +30,7 @@ extension QueueNotes {
 
   /// Finishes the remembered jobs in the partitions that the operations start, unless a reset or a mirror names the offset.
   ///
-  /// - Parameter operations: as ``record(_:after:in:tracksNewPartitions:)`` returns them.
+  /// - Parameter operations: as ``record(_:after:in:)`` returns them.
   /// - Returns: the new operations, and the number of unfinished records that they leave before finished ones.
   package mutating func skipFinished(
     in operations: [QueueChange.Operation]

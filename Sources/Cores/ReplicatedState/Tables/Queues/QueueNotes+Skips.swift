@@ -3,13 +3,10 @@ package import LogFormat
 extension QueueNotes {
   /// Notes the records that an administrative change passes over or brings back. Only workers finish records.
   ///
-  /// - Parameters:
-  ///   - progress: the queue's progress before the change.
-  ///   - tracksNewPartitions: whether the cluster's version has ``KeptOffsets``.
+  /// - Parameter progress: the queue's progress before the change.
   /// - Returns: the operations, with those that tell the partitions which have ``KeptOffsets``.
   package mutating func record(
-    _ operations: [QueueChange.Operation], after progress: [PartitionNumber: QueueProgress], in topics: TopicTable,
-    tracksNewPartitions: Bool
+    _ operations: [QueueChange.Operation], after progress: [PartitionNumber: QueueProgress], in topics: TopicTable
   ) -> [QueueChange.Operation] {
     func skip(_ offsets: Range<Offset>, in number: PartitionNumber) {
       guard let logStart = topics.partition(number)?.startOffset else { return }
@@ -39,7 +36,7 @@ extension QueueNotes {
       result.append(operation)
     }
     removeAll { !topics.contains($0) }
-    guard tracksNewPartitions, !added.isEmpty else { return result }
+    guard !added.isEmpty else { return result }
     var tracked: [PartitionNumber: KeptOffsets] = [:]
     for number in added {
       tracked[number] = self[number].kept(by: QueueProgress(start: Offset(0)), before: Offset(.max))
