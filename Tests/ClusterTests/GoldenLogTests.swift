@@ -1,8 +1,9 @@
 import Foundation
+import LogFormat
 import TestSupport
 import Testing
 
-/// Data directories that each version of the format left, as clusters of one.
+/// Data directories that each version of the format left, as clusters of one. A server raises each as it starts.
 @Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
 struct GoldenLogTests {
   private static let golden = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Golden")
@@ -26,12 +27,19 @@ struct GoldenLogTests {
     return result.output.split(separator: "\n").map(String.init)
   }
 
-  /// Raises the version, and expects a queue to deliver the oldest record of `orders`, and the hold to have moved into the log.
-  private func raiseVersion(of node: LogdProcess, flags: String = "", data: String) async throws {
+  /// Waits until the node is ready, and expects it to have raised its version by itself.
+  private func awaitRaise(of node: LogdProcess, flags: String = "") async throws {
+    try await eventually("the node is ready") { () -> Void? in
+      let probe = try await run("/usr/bin/curl", ["-fsS", "--max-time", "60", "http://\(node.opsAddress)/readyz"])
+      return probe.status == 0 ? () : nil
+    }
+    let status = try await logctl("cluster status --format json \(flags)", at: node.rpcAddress)
+    #expect(status.contains("\"cluster_version\":\(ClusterVersion.oldestServed.rawValue)"), "\(status)")
+  }
+
+  /// Expects a queue to deliver the oldest record of `orders`, and the hold to have moved into the log.
+  private func expectQueueAndHold(at node: LogdProcess, flags: String = "", data: String) async throws {
     let address = node.rpcAddress
-    #expect(
-      try await logctl("cluster upgrade --yes \(flags)", at: address).hasSuffix(
-        "the cluster has version \(newestClusterVersion)\n"))
     try await logctl("queues create packers --topic orders \(flags)", at: address)
     let work = "queues work packers --limit 1 --addr \(address) --timeout 60 \(flags) -- cat"
     #expect(try await logctl(work).hasPrefix("order 1"))
@@ -54,13 +62,13 @@ struct GoldenLogTests {
     let rounds: [[(command: String, output: String)]] = [
       [], [],
       [
-        ("cluster upgrade --yes", "the cluster has version \(newestClusterVersion)"),
         ("topics create orders", "has 1 partition"),
         ("produce --topic orders chair", "0\t0"),
       ], [("consume --topic orders", "chair")],
     ]
     for (round, steps) in rounds.enumerated() {
       let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings)
+      try await awaitRaise(of: node)
       #expect(try await consume(node, from: 64) == expected)
       let appended = try await runLogctl(["produce", "--addr", node.rpcAddress, "round \(round)"])
       #expect(appended.output == "\(64 + expected.count)\n", "\(appended.errors)")
@@ -81,6 +89,7 @@ struct GoldenLogTests {
     let data = directory.file("data")
     try copyWithHold("2/killed", to: data)
     let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings)
+    try await awaitRaise(of: node)
     func logctl(_ arguments: String...) async throws -> [String] {
       let result = try await runLogctl(arguments + ["--addr", node.rpcAddress])
       #expect(result.status == 0, "\(arguments): \(result.errors)")
@@ -94,7 +103,7 @@ struct GoldenLogTests {
     #expect(state.count < 40 && state.last == "state 40")
     #expect(try await logctl("groups", "describe", "billing").last?.hasPrefix("orders 0 7 40 33") == true)
     #expect(try await logctl("produce", "--topic", "orders", "more") == ["0 40"])
-    try await raiseVersion(of: node, data: data)
+    try await expectQueueAndHold(at: node, data: data)
     #expect(try await node.stop() == 0)
   }
 
@@ -122,6 +131,7 @@ struct GoldenLogTests {
     let arguments = try await Self.settings + security.arguments(of: "golden", host: "127.0.0.1")
     let node = try await LogdProcess(
       dataDirectory: data, arguments: arguments + ["--archive-url", "s3://backups/logs"], environment: s3.environment)
+    try await awaitRaise(of: node, flags: root)
     let orders = (1...300).map { "order \($0) \(String(repeating: "x", count: 100))\n" }.joined()
     #expect(try await logctl("consume --topic orders \(root)", at: node.rpcAddress) == orders)
     let expected = [
@@ -139,7 +149,7 @@ struct GoldenLogTests {
       try await logctl("produce --topic copied more \(root)", at: node.rpcAddress)
     }
     #expect(refusal?.description.contains("logctl mirror promote old") == true)
-    try await raiseVersion(of: node, flags: root, data: data)
+    try await expectQueueAndHold(at: node, flags: root, data: data)
     #expect(try await node.stop() == 0)
   }
 
@@ -150,6 +160,7 @@ struct GoldenLogTests {
     let data = directory.file("data")
     try copyWithHold("3/large", to: data)
     let node = try await LogdProcess(dataDirectory: data, arguments: Self.settings)
+    try await awaitRaise(of: node)
     let rows = try await logctl("groups describe wide", at: node.rpcAddress).split(separator: "\n")
     #expect(rows.count { $0.hasPrefix("wide ") && $0.split(separator: " ")[2] == "1" } == 300)
     #expect(try await node.stop() == 0)

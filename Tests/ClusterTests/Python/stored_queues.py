@@ -18,6 +18,7 @@ from mirror_clusters import LOGCTL, LOGD, Site
 
 SCRIPTS = pathlib.Path(__file__).resolve().parent
 GOLDEN = SCRIPTS.parent / "Golden/4"
+OLDEST_SERVED_VERSION = 6
 TIERED = ["--max-store-bytes=4KiB", "--max-record-bytes=1KiB", "--max-batch-bytes=1KiB", "--preallocation-bytes=4KiB", "--local-bytes=16KiB",
           "--archive-interval=1s", "--retention-interval=100ms"]
 JOBS = [f"job {offset} {'x' * 200}" for offset in range(300)]
@@ -54,6 +55,11 @@ class Server(Logd):
         site.callback(self.kill)
         self.start()
         self.addresses = self.await_serving()
+
+    def await_raise(self):
+        """Waits until it is ready, and expects it to have raised an older log by itself."""
+        self.await_ready()
+        assert json.loads(self.logctl("cluster status --format json"))["cluster_version"] == OLDEST_SERVED_VERSION
 
     def logctl(self, command, lines=()):
         return logctl(f"{command} --addr {self.addresses['rpc']} --timeout 60", lines=lines)
@@ -114,6 +120,8 @@ def fill(server):
 
 
 def expect_to_go_on(server, version):
+    """`version` is the cluster version at which the queues were written."""
+    server.await_raise()
     assert server.logctl("consume --topic results").split() == QUEUES
     assert "60000" in server.logctl("groups settings billing")
     for queue in QUEUES:
@@ -154,7 +162,7 @@ def check(site):
     dump = logctl(f"log dump {site.folder / 'killed'} --records")
     for step in "4 up to 5 unfinished deliveries 1 backoff 1209600000 ms", "5 up to 6 retired deliveries 1", "6 up to 7 accepted":
         assert f'  group "late": partition 1 offsets {step}\n' in dump, dump
-    for name, archive, version in ("new", "from-new", 5), ("logs", "from-logs", 4), ("killed", "logs", 4):
+    for name, archive, version in ("new", "from-new", 6), ("logs", "from-logs", 4), ("killed", "logs", 4):
         print(name, file=sys.stderr)
         assert "in object storage only" in logctl(f"log verify {site.folder / name}")
         expect_to_go_on(Server(site, site.folder / name, archive, s3), version)

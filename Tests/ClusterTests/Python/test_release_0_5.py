@@ -256,6 +256,7 @@ def check(golden, written_at, tmp_path, is_restored, expect_records):
             shutil.copytree(golden / "killed", data)
         logctl(f"log verify {data}")
         server = Server(site, data, None, environment)
+        server.await_raise()
         expect_records(server)
         for codec in CODECS:
             # A merge may have begun with the last step.
@@ -270,8 +271,6 @@ def check(golden, written_at, tmp_path, is_restored, expect_records):
                 assert [found[state] for state in ("accepted", "dead", "waiting", "locked")] == counts, found
 
         server.logctl("cluster resume")
-        server.logctl("cluster upgrade --yes")
-        assert json.loads(server.logctl("cluster status --format json"))["cluster_version"] == 6
         for period in PERIODS:
             # In 0.5.0, this deleted the letters and their jobs.
             server.settle(f"{period}-notify", server.take(f"{period}-notify", len(DEAD)).values())

@@ -16,7 +16,7 @@ import stored_queues
 from clocks import WrongClock
 from cluster import eventually
 from mirror_clusters import Site
-from stored_queues import HOLD, JOBS, SCRIPTS, Server, logctl, start_s3
+from stored_queues import DAY, HOLD, JOBS, SCRIPTS, Server, logctl, start_s3
 
 GOLDEN = SCRIPTS.parent / "Golden/5"
 # The last checkpoint has the changes of the first period, and the entries after it those at the end of the second.
@@ -87,6 +87,7 @@ def test_a_log_of_version_5_and_its_archive_open_whole(tmp_path, is_restored):
         if not is_restored:
             clock.set(WRITTEN_AT + LOCK_SECONDS / 2 - time.time())
         server = Server(site, data, "restored" if is_restored else "logs", s3 | clock.environment)
+        server.await_raise()
         assert server.logctl("consume --topic jobs").splitlines() == JOBS
         subjects = server.logctl("schemas list")
         assert "hidden" not in subjects and "purged" not in subjects
@@ -103,6 +104,9 @@ def test_a_log_of_version_5_and_its_archive_open_whole(tmp_path, is_restored):
             # A restore ends all locks.
             assert locks == ({} if is_restored else {0: pytest.approx(LOCK_SECONDS / 2, rel=0.2)})
             assert set(server.receive(period, 2)) == ({0, 1} if is_restored else {1, 2})
+        # A restore's own hold of a day only yields to a longer one.
+        may_be_over = is_restored and time.time() > WRITTEN_AT + HOLD - 2 * DAY
+        assert '"reason":"requested"' in server.logctl("cluster status --format json") or may_be_over
         assert register(server, "new", "json", "{}") > 8
         assert server.stop() == 0
 
