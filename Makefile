@@ -96,7 +96,7 @@ test-install: ## Install the packages of 'make package' on a minimal Debian, and
 test-package: ## Run the README's Swift example from a package that depends on this one by URL, and build the DocC pages
 	@hack/test-package
 
-test-upgrade: ## Test the way from an earlier release of the servers, FROM=COMMIT: its data, and a roll under load
+test-upgrade: ## Test the way from the previous release of the servers, FROM=COMMIT: its data, and a roll under load
 	@hack/test-upgrade $(or $(FROM),$(error FROM=COMMIT names the earlier release))
 
 ##@ Simulators, fuzzers and sanitizers

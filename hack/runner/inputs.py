@@ -122,6 +122,8 @@ def upgrade(part: str) -> Inputs:
             names = ("rolling_upgrade", "test_listeners", "test_clocks", "test_certificate_ends")
             tests = (f"{PYTHON_TESTS}/{name}.py" for name in names)
             return common + PYTEST + python(*tests)
+        case "stopped":
+            return common + PYTEST + python(f"{PYTHON_TESTS}/test_old_clusters.py")
         case "kube":
             return common + pod_tests()
         case "kind":

@@ -216,10 +216,14 @@ def scenarios(given: Mapping[str, str]) -> Iterator[Stage]:
 def long_forms() -> Iterator[Stage]:
     """Each of these has a shorter form among the default stages."""
     yield Stage("long-kind", ["hack/test-kind"], QUICK_BUILD + RELEASE_BUILD + inputs.KIND_TEST, requirements=[ROOT])
-    used = inputs.upgrade("processes") + inputs.upgrade("kube")
-    for commit in releases():
-        required = [machine.commit(commit), ROOT]
-        yield Stage(f"long-upgrade-{commit}", ["hack/test-upgrade", commit], used, requirements=required)
+    *older, last = releases()
+    stopped = inputs.upgrade("stopped")
+    for commit in older:
+        command = ["hack/test-upgrade", commit]
+        required = [machine.commit(commit)]
+        yield Stage(f"long-upgrade-{commit}", command, stopped, variables={"PARTS": "stopped"}, requirements=required)
+    used = stopped + inputs.upgrade("processes") + inputs.upgrade("kube")
+    yield Stage(f"long-upgrade-{last}", ["hack/test-upgrade", last], used, requirements=[machine.commit(last), ROOT])
     for name, (arguments, seeds) in SIMULATIONS.items():
         command = [f"{PROGRAMS}/Simulate", *arguments, "--seeds", str(seeds)]
         used = RELEASE_BUILD + inputs.SIMULATORS

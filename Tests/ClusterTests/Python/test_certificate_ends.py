@@ -212,7 +212,7 @@ def test_renewed_certificates_cause_no_election_and_no_failed_request(site):
     terms = [node.metric("proglog_raft_term") for node in nodes]
     site.issue("ann", "client", end)
     context = site.tls("ann")
-    # An earlier follower loses the calls that it is forwarding when its connection ends.
+    # A follower of 0.6.0 loses the calls that it is forwarding when its connection ends.
     callees = nodes if FOLLOWER == LOGD else nodes[:1]
     webs = [site.web(node, context) for node in callees]
 

@@ -330,7 +330,7 @@ def test_a_cluster_with_an_earlier_member_serves_a_listener_or_waits_for_it(tmp_
         ann = Client(ports[2]["sasl"])
         assert ann.log_in() == 0
         quorum = describe_quorum(ann)
-        assert codes(quorum) == ([] if "--kafka-listener" in run(EARLIER_LOGD, "--help") else [NOT_LEADER])
+        assert codes(quorum) == []
         assert addresses(quorum.to_dict(json=False)) <= {(HOST, ports[at]["sasl"]) for at in (1, 2)}
         # The earlier leader must not take these for clients of its external port, where the certificate would count.
         assert produce(Client(ports[2]["front"], certificates, "admin"), "secret") is None
