@@ -91,14 +91,12 @@ struct FullDiskTests {
 
   @Test(
     "so do three whose disks are all full, though none has as many records as another, and with one of them gone",
-    arguments: ["1", newestClusterVersion], [false, true])
-  func threeNodes(clusterVersion: String, isFilledByOthers: Bool) async throws {
+    arguments: [false, true])
+  func threeNodes(isFilledByOthers: Bool) async throws {
     var disks: [SmallDisk] = []
     for number in 0..<3 { disks.append(try await SmallDisk(bytes: Self.diskBytes + number << 16)) }
     let directories = Dictionary(uniqueKeysWithValues: disks.enumerated().map { ($0, "\($1.path)/data") })
-    try await LogdCluster.with(
-      3, directories: directories, arguments: Self.arguments + ["--initial-cluster-version", clusterVersion]
-    ) { cluster in
+    try await LogdCluster.with(3, directories: directories, arguments: Self.arguments) { cluster in
       if isFilledByOthers {
         #expect(
           try await produce(Self.bytesBeforeOthers / Self.recordBytes, at: cluster.addresses, timeout: "60").status == 0

@@ -1,4 +1,6 @@
+import CommitLog
 import Foundation
+import LogFormat
 import TestSupport
 import Testing
 
@@ -22,33 +24,29 @@ struct NewClusterTests {
     #expect(try await node.stop() == 0)
   }
 
-  @Test("a cluster that began at version 1 stays there, whatever the setting says later, until it is raised")
+  @Test("a cluster cannot begin below version 6, and the refusal names the release to upgrade to")
   func lowerVersion() async throws {
     let directory = try TemporaryDirectory()
-    let first = try await LogdProcess(
-      dataDirectory: directory.file("data"), arguments: ["--initial-cluster-version", "1"])
-    #expect(try await logctl("produce hello", at: first).output == "0\n")
-    #expect(try await first.stop() == 0)
-    let node = try await LogdProcess(dataDirectory: directory.file("data"), arguments: ["--dev"])
-    for command in ["topics create orders", "produce --topic orders chair"] {
-      let refused = try await logctl(command, at: node)
-      #expect(refused.status != 0, "\(command)")
-      #expect(refused.errors.contains("cluster upgrade"), "\(command): \(refused.errors)")
+    let refusal = await #expect(throws: NeverHappened.self) {
+      try await LogdProcess(dataDirectory: directory.file("data"), arguments: ["--initial-cluster-version", "5"]).stop()
     }
-    let report = try await askForMissingTopic("orders", at: node)
-    #expect(report["what_to_do"]?.contains("'logctl cluster upgrade'") == true)
-    #expect(try await logctl("cluster upgrade --yes", at: node).status == 0)
-    #expect(try await logctl("topics create orders", at: node).status == 0)
-    #expect(try await node.stop() == 0)
+    let text = refusal?.description ?? ""
+    #expect(text.contains("--initial-cluster-version") && text.contains("0.6.0"), "\(text)")
+    #expect(!FileManager.default.fileExists(atPath: directory.file("data")))
   }
 
-  @Test("a bootstrap that ended after its first entry is completed at the next start")
+  @Test("a bootstrap that ended before its version entry has the newest version after the next start")
   func interruptedBootstrap() async throws {
     let directory = try TemporaryDirectory()
-    // Version 1 has no second entry, so this leaves what a crash between the two would.
-    try await LogdProcess(dataDirectory: directory.file("data"), arguments: ["--initial-cluster-version", "1"]).crash()
+    #expect(try await LogdProcess(dataDirectory: directory.file("data")).stop() == 0)
+    // The second entry has the version, so this leaves what a crash between the two would.
+    let log = try Log(directory: directory.file("data"))
+    try log.truncate(from: LogIndex(2))
+    try log.close()
     let node = try await LogdProcess(dataDirectory: directory.file("data"))
     #expect(try await logctl("topics create orders", at: node).status == 0)
+    let status = try await logctl("cluster status --format json", at: node).output
+    #expect(status.contains("\"cluster_version\":\(newestClusterVersion)"), "\(status)")
     #expect(try await node.stop() == 0)
   }
 

@@ -38,7 +38,7 @@ struct RunawayTopicTests {
     let directories = Dictionary(uniqueKeysWithValues: disks.enumerated().map { ($0, "\($1.path)/data") })
     await #expect(throws: Never.self) {
       try await LogdCluster.with(count, directories: directories, arguments: Self.arguments) { cluster in
-        for command in ["cluster upgrade --yes", "topics create kept", "topics create runaway"] {
+        for command in ["topics create kept", "topics create runaway"] {
           try await logctl(command, cluster)
         }
         try await produce(mebibytes: mebibytes, to: "kept", cluster)

@@ -9,7 +9,8 @@ import Testing
 struct SettingsTests {
   enum Source: CaseIterable { case flag, variable, file }
 
-  /// Another value than the default, as `--check-config` prints it. Whoever adds a setting is asked for one here.
+  /// Another value than the default, if there is one, as `--check-config` prints it. Whoever adds a setting is asked for one
+  /// here.
   private static func sample(_ key: SettingKey) -> String {
     switch key {
     case .nodeName, .kafkaRack: "other"
@@ -29,7 +30,7 @@ struct SettingsTests {
     case .bootstrap, .allowPlaintextOnNetwork, .kafkaFollowerReads, .noDirectIO, .noForwarding, .reader: "true"
     case .proxyProtocolFrom: "192.0.2.9,2001:db8::/32"
     case .httpAllowedOrigins: "https://a.example,http://b.example:3000"
-    case .initialClusterVersion: "1"
+    case .initialClusterVersion: newestClusterVersion
     case .development: "true"
     case .electionTimeout: "2s"
     case .heartbeatInterval: "50ms"

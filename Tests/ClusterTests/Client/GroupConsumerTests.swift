@@ -34,7 +34,6 @@ extension ReplicationTests {
       nodes: Int = 1, partitions: Int = 1, _ body: (LogdCluster, ProgLogClient) async throws -> Void
     ) async throws {
       try await LogdCluster.with(nodes) { cluster in
-        try await logctl("cluster upgrade --yes", at: cluster.addresses)
         try await logctl("topics create orders --partitions \(partitions)", at: cluster.addresses)
         try await ProgLogClient.withClient(try configuration(cluster)) { try await body(cluster, $0) }
       }
@@ -240,7 +239,7 @@ extension ReplicationTests {
         try await security.authority.issueAdmin("root"), try await security.authority.issueClient("ann")
       )
       try await LogdCluster.with(1, security: security) { cluster in
-        for command in ["cluster upgrade --yes", "topics create orders", "topics create secret"] {
+        for command in ["topics create orders", "topics create secret"] {
           try await logctl(([command] + admin.flags).joined(separator: " "), at: cluster.addresses)
         }
         var configuration = try configuration(cluster)

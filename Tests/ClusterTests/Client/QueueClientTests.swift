@@ -280,16 +280,16 @@ extension ReplicationTests {
 
     @Test func `A worker outlasts its leader, and each job has one result`() async throws {
       let jobs = (10..<50).map(\.description)
-      // Only this version ends the locks with their leader.
-      try await LogdCluster.with(3, arguments: ["--initial-cluster-version", "4"]) { cluster in
+      try await LogdCluster.with(3) { cluster in
         try await QueueSite.with("--backoff 0", jobs: jobs.joined(separator: " "), at: cluster.addresses) { site in
           let worker = try site.work(
             "--until-empty --concurrency 4 --result-topic results",
-            "cat; if [ $PROGLOG_JOB_OFFSET.$PROGLOG_JOB_DELIVERY = 9.1 ]; then pause never; fi")
-          try await worker.says("at never")
+            "cat; if [ $PROGLOG_JOB_OFFSET.$PROGLOG_JOB_DELIVERY = 9.1 ]; then pause crash; fi")
+          try await worker.says("at crash")
           try await cluster.leader().crash()
+          try site.open("crash")
           try await worker.succeeds()
-          #expect(worker.errors.contains("q/0@9, delivery 1: the lock has ended"), "\(worker.errors)")
+          #expect(!worker.errors.contains("q/0@9, delivery 1: the lock has ended"), "\(worker.errors)")
           #expect(try await site.values("results").sorted() == jobs)
         }
       }

@@ -54,9 +54,6 @@ final class KafkaFaultRun {
   func start(_ libraries: [KafkaClients.Library]) async throws {
     for number in Self.racks.indices { try await start(cluster.makeNode(), bootstraps: number == 0) }
     try await cluster.awaitVoters()
-    let upgrade = try cluster.nodes[0].launch(
-      Products.path("logctl"), ["cluster", "upgrade", "--yes", "--addr", cluster.addresses] + longTimeoutFlags)
-    guard try await upgrade.ended() == 0 else { throw NeverHappened(description: upgrade.errors) }
     let queues = ["\(KafkaFault.shortDelay)", "\(KafkaFault.longDelay)"]
     for host in 0..<network.count {
       let delay = try network.start(on: host, Python.path, ["-B", "\(Python.scripts)/delay_packets.py"] + queues)

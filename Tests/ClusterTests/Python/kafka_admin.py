@@ -31,8 +31,6 @@ def described(connection, name, kind=2):
 
 
 class Tools(ClusterCase):
-    # From version 3 on, a cluster stores what tools have set, and answers more like Kafka.
-    has_version_3 = True
     features = [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2), ("share.version", 1)]
 
     def setUp(self):
@@ -69,7 +67,7 @@ class Tools(ClusterCase):
         self.assertEqual(assign(two), 0)
         self.assertEqual(self.follower.ask("ListPartitionReassignments", 0, name=self.topic, partition_indexes=[0]).topics, [])
         self.assertEqual([assign(wrong) for wrong in ([], [99], two + two, None)], [39, 39, 39, 85])
-        other_factor = list(self.hosts) if self.has_version_3 else two
+        other_factor = list(self.hosts)
         self.assertEqual((assign(other_factor, allow_replication_factor_change=False), assign(two, partition_index=2)), (38, 3))
 
     def test_mirror_maker_copies_and_deletes_settings(self):
@@ -93,7 +91,7 @@ class Tools(ClusterCase):
 
     def test_settings_say_what_is_in_force(self):
         self.assertEqual(alter(self.leader, self.topic, ("min.insync.replicas", SET, "1")).error_code, 0)
-        self.assertEqual(described(self.follower, self.topic)["min.insync.replicas"], "1" if self.has_version_3 else "2")
+        self.assertEqual(described(self.follower, self.topic)["min.insync.replicas"], "1")
         for number, host in self.hosts.items():
             broker = described(self.follower, str(number), kind=4)
             self.assertEqual((broker["advertised.listeners"], broker["min.insync.replicas"]), (f"PLAINTEXT://{host}:9092", "2"))
@@ -122,7 +120,7 @@ class Tools(ClusterCase):
         found = self.follower.ask("ElectLeaders", 2, topic=self.topic, partitions=[0, 2]).replica_election_results[0].partition_result
         self.assertEqual([result.error_code for result in found], [84, 3])
         topics = self.follower.ask("ElectLeaders", 2, topic_partitions=None).replica_election_results
-        self.assertEqual([topic.partition_result for topic in topics if topic.topic == self.topic], [[]] if self.has_version_3 else [])
+        self.assertEqual([topic.partition_result for topic in topics if topic.topic == self.topic], [[]])
 
     def test_every_member_describes_the_quorum(self):
         for member in (self.leader, self.follower):
@@ -139,11 +137,10 @@ class Tools(ClusterCase):
         self.assertEqual([(found.name, found.max_version) for found in answer.supported_features], self.features)
         self.assertEqual([(found.name, found.max_version_level) for found in answer.finalized_features], self.features)
 
-    def test_newer_requests_of_tools_need_version_3(self):
+    def test_newer_requests_of_tools_are_offered(self):
         offered = {api.api_key: api.max_version for api in self.follower.ask("ApiVersions", 3).api_keys}
         apis = ["ListOffsets", "DescribeCluster", "ListTransactions", "WriteTxnMarkers", "UpdateFeatures", "DescribeTopicPartitions"]
-        self.assertEqual([offered.get(MESSAGES[api + "Request"].API_KEY) for api in apis],
-                         [11, 2, 2, 2, 2, 0] if self.has_version_3 else [7, 1, 0, None, None, None])
+        self.assertEqual([offered.get(MESSAGES[api + "Request"].API_KEY) for api in apis], [11, 2, 2, 2, 2, 0])
 
     def test_a_transaction_is_aborted_as_kafkas_tool_does_it(self):
         producer = Producer(settings(transactional_id=self.topic, transaction_timeout_ms=600_000))
@@ -176,9 +173,8 @@ class Tools(ClusterCase):
                     self.leader.ask("DescribeCluster", 1, include_cluster_authorized_operations=asks).authorized_operations,
                     self.leader.ask("DescribeGroups", 5, groups=["g"], include_authorized_operations=asks).groups[0].authorized_operations]
 
-        cluster, group = {DESCRIBE, DESCRIBE_CONFIGS, IDEMPOTENT_WRITE}, {READ, DESCRIBE, DELETE}
-        if self.has_version_3:
-            cluster, group = cluster | {CREATE, ALTER, CLUSTER_ACTION, ALTER_CONFIGS}, group | {DESCRIBE_CONFIGS, ALTER_CONFIGS}
+        cluster = {CREATE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE}
+        group = {READ, DESCRIBE, DELETE, DESCRIBE_CONFIGS, ALTER_CONFIGS}
         self.assertEqual(operations(True), [{READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS}, cluster, cluster, group])
         self.assertEqual(operations(False), [None] * 4)
 
@@ -209,17 +205,3 @@ class Tools(ClusterCase):
             consumer.assign([TopicPartition(topic, 0, 4, leader_epoch=old)])
             self.assertEqual(consumer.poll(TIMEOUT).value(), b"d")
             consumer.close()
-
-
-class ToolsAtVersion3(Tools):
-    flags = (*Tools.flags, "--initial-cluster-version=3")
-    features = [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)]
-
-
-class ToolsAtVersion2(Tools):
-    flags = (*Tools.flags, "--initial-cluster-version=2")
-    has_version_3 = False
-    features = [("metadata.version", 20)]
-    # Version 2 does not offer their requests, as test_newer_requests_of_tools_need_version_3 shows.
-    test_a_transaction_is_aborted_as_kafkas_tool_does_it = None
-    test_a_page_has_at_most_2000_partitions = None

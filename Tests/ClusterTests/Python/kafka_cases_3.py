@@ -1,4 +1,4 @@
-"""More cases like those of kafka_cases.py, for what needs cluster version 3."""
+"""More cases like those of kafka_cases.py, mostly for Kafka 4's groups, transactions and tools."""
 
 import hashlib
 import struct

@@ -22,96 +22,12 @@ def refused(code, api, *cases):
     return [Rule(rf"{api} \d+: {case}", "*/error_code", code) for case in cases]
 
 
-# At cluster version 2, which an upgraded cluster has until it is raised.
+# The rows of docs/reference/kafka-differences.md, which has the reasons.
 KNOWN = {
     "Requests and features": [
         Rule(r"ApiVersions \d+: a client", "/api_keys/*"),
         Rule(r"ApiVersions \d+: a client", "/*_features/*"),
     ],
-    "Assignments": [
-        *accepted("CreateTopics", "assignments (and a count|and a factor|with a gap)", "a partition assigned twice",
-                  "an assignment to .*"),
-        *accepted("CreatePartitions", "too few assignments", "an assignment to an unknown broker"),
-    ],
-    "Elections": [Rule(r"ElectLeaders \d+: all partitions", "/replica_election_results/NAME", "absent")],
-    "The quorum": [
-        Rule(r"DescribeQuorum 2: the metadata log", "*/last_*_timestamp", -1),
-        Rule(r"DescribeQuorum 2: the metadata log", "*/replica_directory_id", "an ID"),
-        Rule(r"DescribeQuorum 2: .*", "/nodes/*"),
-    ],
-    "Brokers' settings": [
-        *refused(INVALID_REQUEST, "IncrementalAlterConfigs", "a broker"),
-        *accepted("DescribeConfigs", "another broker", "a broker that is no number"),
-        Rule(r"DescribeConfigs \d+: the defaults of brokers", "*/configs/num.partitions"),
-    ],
-    "A group that nobody could join": [Rule(r"DescribeGroups \d+: a group that has refused all", "*/group_state", "Dead")],
-    "Authorized operations": [
-        Rule(r"DescribeCluster \d+: authorized operations", "/authorized_operations", [8, 10, 12]),
-        Rule(r"DescribeGroups \d+: authorized operations", "*/authorized_operations", [3, 6, 8]),
-    ],
-    "Default retention": [Rule(r"DescribeConfigs \d+: what replacing has left out of retention", "*/retention.ms/value", "-1")],
-    "Default of `max.compaction.lag.ms`": [Rule(r"DescribeConfigs \d+: all of a topic", "*/max.compaction.lag.ms/value", "604800000")],
-    "Settings without effect": [
-        Rule(r"DescribeConfigs \d+: (all of a topic|after setting segment.ms)", "*/configs/*", "absent"),
-        Rule(r"DescribeConfigs \d+: all of a topic", "*/max.message.bytes/value"),
-        Rule(r"DescribeConfigs \d+: all of a topic", "*/min.insync.replicas/config_source", 5),
-        *accepted("Produce", "more than max.message.bytes", "a timestamp in 2100"),
-    ],
-    "Settings that are refused": refused(INVALID_CONFIG, "IncrementalAlterConfigs", "message.timestamp.type=LogAppendTime", "cleanup.policy="),
-    "Both cleanup policies": [Rule(r"DescribeConfigs \d+: after appending", "*/cleanup.policy/value", "compact,delete")],
-    "Synonyms": [Rule(r"DescribeConfigs \d+: synonyms of a default", "*/synonyms/*")],
-    "Validating a topic": [Rule(r"CreateTopics 7: validating", "*/topic_id", None)],
-    "Malformed batches": refused(INVALID_RECORD, "Produce", "magic 3", "a negative length", "an unknown codec", "gzip that is none",
-                                 "bytes after the batch", "offsets out of order"),
-    "A batch that is sent again": [Rule(r"Produce \d+: .* again", "*/log_append_time_ms", -1)],
-    "Leader epochs": [
-        *accepted("(Fetch|ListOffsets)", "a later epoch"),
-        *accepted("OffsetForLeaderEpoch", "a client in a later epoch"),
-    ],
-    "Producers' times": [
-        Rule(r"DescribeProducers 0: .*", "*/last_timestamp", -1),
-        Rule(r"DescribeTransactions 0: an? (committed|aborted) transaction", "*/transaction_start_time_ms", -1),
-    ],
-    "Offsets in a transaction": [Rule(r"DescribeTransactions 0: an open transaction", "*/topics/__consumer_offsets", "absent")],
-    "Producers' epochs": [
-        Rule(r"InitProducerId \d+: (an instance that finds an open transaction|raising the own epoch.*)", "/producer_epoch"),
-    ],
-    "Timeouts": [
-        *accepted("InitProducerId", "a timeout of 30 minutes"),
-        Rule(r"JoinGroup \d+: a session of 1 s", "/error_code"),
-    ],
-    "Names": [
-        *accepted("CreateTopics", "a name that differs by dot and underscore"),
-        *accepted("ApiVersions", "a client's name with a space"),
-    ],
-    "Something named twice": [
-        *accepted("(CreateTopics|CreatePartitions|DeleteTopics|IncrementalAlterConfigs)", "a topic twice"),
-        *accepted("(AlterConfigs|IncrementalAlterConfigs)", "a setting twice"),
-        *accepted("DeleteTopics", "both name and ID"),
-        *accepted("ListOffsets", "a partition twice"),
-        Rule(r"\w+ \d+: a (topic|partition) twice", "* again"),
-    ],
-    "Values of settings": [
-        *accepted("(AlterConfigs|IncrementalAlterConfigs|CreateTopics)", "(null|setting null|retention.ms=None)"),
-        *accepted("IncrementalAlterConfigs", "delete.retention.ms=-1", "min.compaction.lag.ms=-1", "max.compaction.lag.ms=0",
-                  "message.format.version=2.8"),
-    ],
-    "Fields that are not needed": [
-        *accepted("Produce", "a base offset of 5", "zstd", "a plain batch of a producer in a transaction"),
-        *accepted("ListOffsets", "the largest timestamp"),
-        *accepted("InitProducerId", "an ID without an epoch"),
-        Rule(r"SyncGroup 5: no protocol", "/error_code"),
-    ],
-}
-
-
-def as_before(*titles):
-    return {title: KNOWN[title] for title in titles}
-
-
-# The rows of docs/reference/kafka-differences.md, which has the reasons.
-KNOWN_AT_VERSION_3 = {
-    **as_before("Requests and features"),
     "Levels of features": [
         *refused(INVALID_UPDATE_VERSION, "UpdateFeatures", "a downgrade"),
         *accepted("UpdateFeatures", "disabling an unknown feature"),
@@ -122,10 +38,13 @@ KNOWN_AT_VERSION_3 = {
         Rule(r"DescribeQuorum 2: the metadata log", "/nodes/*"),
     ],
     "Brokers' settings": refused(INVALID_REQUEST, "IncrementalAlterConfigs", "a broker"),
-    **as_before("Names"),
+    "Names": [
+        *accepted("CreateTopics", "a name that differs by dot and underscore"),
+        *accepted("ApiVersions", "a client's name with a space"),
+    ],
     "Both mechanisms of a user": accepted("AlterUserScramCredentials", "both mechanisms at once"),
     "A quota for two users": refused(INVALID_REQUEST, "AlterClientQuotas", "a type twice"),
-    **as_before("Default retention"),
+    "Default retention": [Rule(r"DescribeConfigs \d+: what replacing has left out of retention", "*/retention.ms/value", "-1")],
     "Other defaults": [
         Rule(r"DescribeConfigs \d+: all of a topic", "*/max.compaction.lag.ms/value", "604800000"),
         Rule(r"DescribeConfigs \d+: all of a topic", "*/max.message.bytes/value"),
@@ -144,7 +63,8 @@ KNOWN_AT_VERSION_3 = {
         Rule(r"CreateTopics 7: many settings", "*/value"),
         Rule(r"DescribeConfigs \d+: min.cleanable.dirty.ratio as it was written", "*/value", "0.10"),
     ],
-    **as_before("Synonyms", "Validating a topic"),
+    "Synonyms": [Rule(r"DescribeConfigs \d+: synonyms of a default", "*/synonyms/*")],
+    "Validating a topic": [Rule(r"CreateTopics 7: validating", "*/topic_id", None)],
     "A member of a group that is gone": [
         Rule(r"ConsumerGroupHeartbeat \d+: a member of an unknown group", "/error_code", UNKNOWN_MEMBER_ID),
         *refused(ILLEGAL_GENERATION, "OffsetCommit", "a member of an (unknown group|empty group ID)"),
@@ -154,22 +74,32 @@ KNOWN_AT_VERSION_3 = {
     ],
     "Old tools and new groups": [Rule(r"DescribeGroups 0: a group of the consumer protocol", "/groups/NAME/*")],
     "A group that nobody could join": [
-        *KNOWN["A group that nobody could join"],
+        Rule(r"DescribeGroups \d+: a group that has refused all", "*/group_state", "Dead"),
         *refused(GROUP_ID_NOT_FOUND, "DescribeGroups", "a group that has refused all"),
     ],
-    **as_before("Timeouts", "Malformed batches"),
+    "Timeouts": [
+        *accepted("InitProducerId", "a timeout of 30 minutes"),
+        Rule(r"JoinGroup \d+: a session of 1 s", "/error_code"),
+    ],
+    "Malformed batches": refused(INVALID_RECORD, "Produce", "magic 3", "a negative length", "an unknown codec", "gzip that is none",
+                                 "bytes after the batch", "offsets out of order"),
     "A batch that is sent again": [Rule(r"Produce (\d+: .* again|12: in a transaction)", "*/log_append_time_ms", -1)],
-    **as_before("Leader epochs"),
+    "Leader epochs": [
+        *accepted("(Fetch|ListOffsets)", "a later epoch"),
+        *accepted("OffsetForLeaderEpoch", "a client in a later epoch"),
+    ],
     "A commit after an abort": [
         Rule(r"EndTxn 5: (committing after the timeout|an abort is repeated as a commit)", "/error_code", TRANSACTION_ABORTABLE),
     ],
     "The first sequence": accepted("Produce", "a first batch that does not begin at 0"),
     "Producers' times": [
-        *KNOWN["Producers' times"][:1],
+        Rule(r"DescribeProducers 0: .*", "*/last_timestamp", -1),
         Rule(r"DescribeTransactions 0: (a committed transaction|(committed|aborted) with a new epoch)", "*/transaction_start_time_ms", -1),
     ],
     "Offsets in a transaction": [Rule(r"DescribeTransactions 0: .*", "*/topics/__consumer_offsets", "absent")],
-    **as_before("Producers' epochs"),
+    "Producers' epochs": [
+        Rule(r"InitProducerId \d+: (an instance that finds an open transaction|raising the own epoch.*)", "/producer_epoch"),
+    ],
     "An administrator's abort": [
         Rule(r"ListOffsets \d+: read_committed, after a marker in another partition", "*/offset", 2),
         Rule(r"ListTransactions \d+: after a marker", "*/transaction_state", "CompleteAbort"),

@@ -1,8 +1,5 @@
 """Compares logd's answers with Apache Kafka's. BROKERS names one node that has served no other client.
 
-A node with default settings has the newest cluster version, and gets all cases. CLUSTER_VERSION says that the node has that older version. It
-then gets a sample of the cases that it can serve, or all of them with PROGLOG_LONG_TESTS=1 or KAFKA_HOME.
-
 The files kafka_answers*.txt have what Kafka 4.3 answered. With KAFKA_HOME, a broker is started and asked too, and RECORD=1 writes them anew."""
 
 import concurrent.futures
@@ -28,22 +25,12 @@ from kafka_support import BROKERS, HOSTS, eventually, run
 HERE = pathlib.Path(__file__).parent
 DOCUMENT = HERE.parents[2] / "docs/reference/kafka-differences.md"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
-OLDER_VERSION = os.environ.get("CLUSTER_VERSION")
-IS_SAMPLE = bool(OLDER_VERSION) and not KAFKA_HOME and os.environ.get("PROGLOG_LONG_TESTS") != "1"
-# A sample has one of this many scenarios, beginning with the one that asks which requests are served.
-SAMPLE_STEP = 3
-DOCUMENTED = kafka_differences.KNOWN_AT_VERSION_3 | kafka_share_cases.KNOWN | kafka_share_group_cases.KNOWN
-# RECORDINGS maps each file of answers to its scenarios. Cluster version 2 serves other versions of the requests, so it has its own file.
-if OLDER_VERSION == "2":
-    RECORDINGS = {"kafka_answers.txt": kafka_cases.SCENARIOS}
-    KNOWN = kafka_differences.KNOWN
-else:
-    RECORDINGS = {"kafka_answers_3.txt": kafka_cases.SCENARIOS + kafka_cases_3.SCENARIOS}
-    if OLDER_VERSION == "3":
-        KNOWN = kafka_differences.KNOWN_AT_VERSION_3
-    else:
-        RECORDINGS["kafka_answers_4.txt"] = kafka_share_cases.SCENARIOS + kafka_share_group_cases.SCENARIOS
-        KNOWN = DOCUMENTED
+KNOWN = kafka_differences.KNOWN | kafka_share_cases.KNOWN | kafka_share_group_cases.KNOWN
+# RECORDINGS maps each file of answers to its scenarios.
+RECORDINGS = {
+    "kafka_answers_3.txt": kafka_cases.SCENARIOS + kafka_cases_3.SCENARIOS,
+    "kafka_answers_4.txt": kafka_share_cases.SCENARIOS + kafka_share_group_cases.SCENARIOS,
+}
 LOGD = (HOSTS[0], int(BROKERS.rpartition(":")[2]))
 ABSENT = "absent"
 # Kafka's defaults, but for what one broker needs, what makes it quick, and creating topics on first use, which logd does not do by default.
@@ -170,19 +157,16 @@ class Oracle(unittest.TestCase):
         cls.versions = common_versions(cls.kafka.pop("versions"), served)
         cls.ours = {}
         for scenarios in RECORDINGS.values():
-            cls.ours |= answers_of(LOGD, cls.versions, scenarios[::SAMPLE_STEP] if IS_SAMPLE else scenarios)
+            cls.ours |= answers_of(LOGD, cls.versions, scenarios)
 
     def test_answers_are_kafkas_or_known_to_differ(self):
-        found = [(case, path, kafka, ours) for case in sorted(self.ours if IS_SAMPLE else self.kafka | self.ours)
+        found = [(case, path, kafka, ours) for case in sorted(self.kafka | self.ours)
                  for path, kafka, ours in differences(self.kafka.get(case, ABSENT), self.ours.get(case, ABSENT))]
         source = "a running Kafka" if self.live else "Kafka's recorded answers (no KAFKA_HOME)"
-        version = f"cluster version {OLDER_VERSION}" if OLDER_VERSION else "the newest cluster version"
-        print(f"At {version}, {len({case for case, *_ in found})} of {len(self.ours)} cases differ from {source}")
+        print(f"{len({case for case, *_ in found})} of {len(self.ours)} cases differ from {source}")
         unknown = [f"{case}: {path} is {ours!r:.300}, and {kafka!r:.300} in Kafka" for case, path, kafka, ours in found
                    if not explanation(case, path, ours)]
         self.assertFalse(bool(unknown), "fix these, or add them to kafka_differences.py and its document:\n" + "\n".join(unknown))
-        if IS_SAMPLE:
-            return
         used = [explanation(case, path, ours) for case, path, _, ours in found]
         self.assertEqual([(title, rule) for title, rules in KNOWN.items() for rule in rules if (title, rule) not in used], [], "no longer true")
 
@@ -191,7 +175,7 @@ class Oracle(unittest.TestCase):
         self.assertEqual({f"{api} {version}" for api, pair in self.versions.items() for version in pair} - tried, set())
 
     def test_the_document_states_the_known_differences(self):
-        self.assertEqual(documented_differences()[0], list(DOCUMENTED))
+        self.assertEqual(documented_differences()[0], list(KNOWN))
 
     @unittest.skipUnless(KAFKA_HOME, "set KAFKA_HOME to an Apache Kafka 4.3")
     def test_the_recording_is_what_kafka_answers(self):

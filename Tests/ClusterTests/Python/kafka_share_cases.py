@@ -1,4 +1,4 @@
-"""Cases like those of kafka_cases.py for ShareFetch and ShareAcknowledge, which need cluster version 4, and where the answers differ."""
+"""Cases like those of kafka_cases.py for ShareFetch and ShareAcknowledge, and where the answers differ."""
 
 from kafka_cases import ONE_SEGMENT, TIME, UNKNOWN_ID, batch, produce
 from kafka_differences import INVALID_REQUEST, Rule, accepted, refused

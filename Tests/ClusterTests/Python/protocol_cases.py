@@ -406,20 +406,18 @@ def first_use(t, c):
 
 
 def version_1(t, c):
+    """These rows were recorded at cluster version 1. protocol_table.py says which of them a cluster without topics still answers so."""
     for topic in ("log", "orders"):
         t.add(f"{topic}, produce", c.produce(topic))
         t.add(f"{topic}, consume", c.consume(topic, 0, max_records=1))
         t.add(f"{topic}, find", c.find(topic, "latest"))
         t.add(f"{topic}, describe", c.describe(topic))
-        t.add(f"{topic}, commit", c.commit("g", topic))
-    t.add("create", c.create("orders"))
+    t.add("orders, commit", c.commit("g", "orders"))
     t.add("delete", c.delete("orders"))
     t.add("list", c.topics())
     t.add("list groups", c.groups())
     t.add("delete a group", c.delete_group("g"))
-    t.one("the coordinator", "kafka", c.kafka, "FindCoordinator", 3, key="g")
     t.one("a producer ID", "kafka", c.kafka, "InitProducerId", 4, transactional_id=None)
-    t.one("a transactional ID", "kafka", c.kafka, "InitProducerId", 4, transactional_id="tx", transaction_timeout_ms=1000)
 
 
 def rules(t, connect):
@@ -529,8 +527,7 @@ def run(start, certificates):
         (certificates / name).write_text(content)
         tls += [flag, certificates / name]
     maxima = ["--max-record-bytes", str(MAXIMUM_RECORD_BYTES), "--max-batch-bytes", str(MAXIMUM_BATCH_BYTES)]
-    plain, dev, old, secure = nodes = [start(1, "--bootstrap", *maxima), start(3, "--dev"), start(4, "--bootstrap", "--initial-cluster-version", "1"),
-                                       start(5, "--bootstrap", *tls)]
+    plain, dev, empty, secure = nodes = [start(1, "--bootstrap", *maxima), start(3, "--dev"), start(4, "--bootstrap"), start(5, "--bootstrap", *tls)]
     for node in nodes:
         node.await_ready()
     # The entries of a new cluster's first round of retention would count against the bytes of a read, if they came between records.
@@ -546,7 +543,7 @@ def run(start, certificates):
     # The recorded refusals are those that a follower still gives with this flag. test_one_address.py has the default.
     second = start(2, "--no-forwarding", "--start-join-addrs", f"{plain.host}:8401", *maxima)
     section(first_use, Client(dev))
-    section(version_1, Client(old))
+    section(version_1, Client(empty))
     for cases in (rules, limits):
         section(cases, lambda user: Client(secure, certificates, user))
     second.await_ready()

@@ -6,6 +6,7 @@ Run as a script, with LOGD and LOGCTL in the environment, it prints the table.
 
 import contextlib
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -40,6 +41,12 @@ def rows(name):
     return dict(line.split(SEPARATOR, 1) for line in (GOLDEN / name).read_text().splitlines() if line and not line.startswith("#"))
 
 
+def is_about_version_1(name, answer):
+    """The section "version 1" is replayed at the newest version, because no server serves version 1. So the rows are left out that
+    name that version, or that lack a coordinator because of it."""
+    return name.startswith("version 1: ") and re.search("version|COORDINATOR_NOT_AVAILABLE", answer) is not None
+
+
 def differences(found):
     recorded = rows("protocols.txt")
     changes = rows("protocols-changes.txt") | rows("protocols-config.txt") | rows("protocols-0.6.txt") | rows("protocols-listeners.txt")
@@ -50,7 +57,7 @@ def differences(found):
             yield f"{name}\n  is listed as a change, but is none"
     expected = {**recorded, **changes}
     for name in {**expected, **found}:
-        if expected.get(name) != found.get(name):
+        if expected.get(name) != found.get(name) and not is_about_version_1(name, recorded.get(name, "")):
             yield f"{name}\n  expected {expected.get(name)}\n  found    {found.get(name)}"
 
 

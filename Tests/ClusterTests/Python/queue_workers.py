@@ -179,16 +179,6 @@ class OverHTTP(Case):
         self.assertEqual(deliveries(queue.receive(3, 50_000)), [("a", 2)])
         self.assertEqual(queue.counts(), dict(accepted=1, unfinished=2, locked=1, in_backoff=1))
 
-    def test_a_cluster_of_version_3_has_no_queues_until_it_is_raised(self):
-        self.node = self.enterContext(Node(PROGRAMS, "--initial-cluster-version=3"))
-        queue = self.protocol(self.node, self.topic())
-        self.assertEqual(queue.names(), [])
-        for request in (lambda: queue.create(queue.name), queue.describe, queue.receive):
-            with self.refused(501, "FAILED_PRECONDITION", saying="version 4"):
-                request()
-        self.node.logctl("cluster", "upgrade", "--yes")
-        self.assertEqual(values(self.queue("a").take()), ["a"])
-
 
 class OverGRPC(OverHTTP):
     protocol = GRPCQueue
@@ -439,9 +429,8 @@ class WithOtherFeatures(Case):
         queue.create("log")
         self.assertEqual(values(queue.take(2)), [1, 2])
 
-    def test_a_new_leader_delivers_the_unfinished_records_and_refuses_old_receipts(self):
-        """From version 5 on, locks outlast the leader."""
-        self.node = first = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--no-forwarding", "--initial-cluster-version=4"))
+    def test_a_new_leader_keeps_the_locks_and_the_former_one_refuses_workers(self):
+        self.node = first = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--no-forwarding"))
         second = self.enterContext(Node(PROGRAMS, "--election-timeout=10s", "--node-name=n2", "--io-threads=1",
                                         "--start-join-addrs", first.addresses["gossip_addr"], bootstrap=False))
         queue, results = self.queue("a", "b"), self.topic()
@@ -453,17 +442,15 @@ class WithOtherFeatures(Case):
         with self.refused(421):
             future.result(PROMPTLY)
         moved = GRPCQueue(second, queue.name)
-        again = eventually("n2 serves", moved.take, tolerating=refusals("NOT_LEADER"))
-        self.assertEqual(deliveries(again), [("a", 2)])
+        counts = eventually("n2 serves", moved.counts, tolerating=refusals("NOT_LEADER"))
+        self.assertEqual(counts, dict(accepted=1, unfinished=1, locked=1))
         for old in (queue, GRPCQueue(first, queue.name)):
             for request in (old.receive, old.describe, old.names, old.delete, lambda: old.settle(records)):
                 with self.refused(421, "NOT_LEADER") as caught:
                     request()
                 details = caught.exception.details
                 self.assertEqual(details.get("leader_id") or details["leader"]["id"], "n2")
-        with self.refused("LOCK_ENDED"):
-            moved.finish(records[0], results, "late")
-        moved.finish(again[0], results, "a")
+        moved.finish(records[0], results, "a")
         self.assertEqual(second.values(results), ["b", "a"])
 
 

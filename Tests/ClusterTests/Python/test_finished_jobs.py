@@ -1,4 +1,4 @@
-"""In cluster version 6, a finished job goes whatever lies before it."""
+"""A finished job goes whatever lies before it."""
 
 import contextlib
 import json
@@ -79,8 +79,8 @@ def test_a_full_disk_recovers_once_the_workers_have_finished(start):
     assert queue.take()[0]["offset"] == 0
 
 
-def test_a_raise_frees_the_jobs_and_letters_that_version_5_has_held(start):
-    node = start("--initial-cluster-version=5")
+def test_queues_that_share_a_dead_letter_topic_keep_only_their_own_jobs(start):
+    node = start()
     first, second = (create(node, name, "--dead-letter-topic=shared") for name in ("first", "second"))
     for queue in second, first:
         node.produce(queue.name, *range(10))
@@ -91,9 +91,6 @@ def test_a_raise_frees_the_jobs_and_letters_that_version_5_has_held(start):
         node.logctl("queues", "purge", queue.name, "--yes")
     node.logctl("queues", "redrive", "first")
     first.settle(first.take(2))
-    await_offsets(node, "second", list(range(1, 10)))
-    await_offsets(node, "shared", [0, 1, 2, 3])
-    node.logctl("cluster", "upgrade", "--yes")
     for topic, kept in dict(first=[9], second=[1, 5, 9], shared=[0, 1]).items():
         await_offsets(node, topic, kept)
     node.logctl("topics", "trim", "shared", "--partition=0", "--before=1", "--yes")

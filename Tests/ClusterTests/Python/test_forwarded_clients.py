@@ -25,9 +25,8 @@ class AtFollower:
         eventually("both vote", lambda: cls.node.metric("proglog_raft_voters") == 2)
         cls.node.await_ready()
 
-    # These start nodes of their own, which lead.
+    # This starts a node of its own, which leads.
     test_a_node_that_stops_answers_its_workers_and_keeps_the_queue = None
-    test_a_cluster_of_version_3_has_no_queues_until_it_is_raised = None
 
     def test_a_follower_that_stops_answers_its_workers(self):
         future = self.waiting(self.queue())

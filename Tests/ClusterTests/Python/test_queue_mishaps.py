@@ -39,8 +39,8 @@ def create(node, name, *flags):
     return HTTPQueue(node, name)
 
 
-def schedule(queue, value, seconds_ahead):
-    queue.node.logctl("produce", "-t", queue.name, "-H", f"at={int(time.time() + seconds_ahead)}", f'"{value}"')
+def schedule(queue, value, seconds_ahead, *flags):
+    queue.node.logctl("produce", "-t", queue.name, "-H", f"at={int(time.time() + seconds_ahead)}", *flags, f'"{value}"')
 
 
 @contextlib.contextmanager
@@ -130,22 +130,8 @@ def test_a_running_job_whose_record_is_gone_holds_up_only_its_key(start, cleanup
     assert values(queue.take()) == ["same key"]
 
 
-def test_a_lock_from_version_4_lasts_once_it_is_renewed_in_version_5(start):
-    node = start("--initial-cluster-version=4")
-    queue = create(node, "jobs")
-    node.produce("jobs", "renewed", "not renewed")
-    renewed = queue.take(2)[:1]
-    node.logctl("cluster", "upgrade", "--yes")
-    assert queue.settle(renewed, "renew") == []
-    restart(node)
-    assert values(queue.take()) == ["not renewed"]
-    assert queue.settle(renewed) == []
-
-
 def test_a_job_that_keeps_finished_ones_is_named_early_with_a_remedy_that_works():
     flags = (
-        # From version 6, a merge removes the finished jobs behind it.
-        "--initial-cluster-version=5",
         "--max-store-bytes=1MiB",
         "--max-record-bytes=64KiB",
         "--max-batch-bytes=256KiB",
@@ -156,10 +142,13 @@ def test_a_job_that_keeps_finished_ones_is_named_early_with_a_remedy_that_works(
         def problems():
             return node.admin("Admin/GetStatus").get("queue_problems", [])
 
+        # Only in a compacted topic do finished jobs wait for an earlier one.
+        node.logctl("topics", "create", "reminders", "--config=cleanup.policy=compact,delete")
         queue = create(node, "reminders", "--time-header=at", "--delete-finished")
-        schedule(queue, "next year", 365 * DAY)
-        for _ in range(25):
-            node.produce("reminders", *["x" * 50_000] * 4)
+        schedule(queue, "next year", 365 * DAY, "--key=distant")
+        for batch in range(25):
+            for number in range(4):
+                node.produce("reminders", "x" * 50_000, key=f"key {batch} {number}")
             queue.settle(queue.take(4))
         (problem,) = eventually("the status warns", problems, every=0.2)
         print(problem)
@@ -178,10 +167,9 @@ def test_a_job_that_keeps_finished_ones_is_named_early_with_a_remedy_that_works(
         assert len(node.log_lines("finished jobs are filling the disk")) == 1
 
 
-@pytest.mark.parametrize(("version", "cleanup"), [(5, "delete"), (6, "compact,delete")])
-def test_jobs_that_stay_behind_a_dead_letter_are_named(start, version, cleanup):
-    node = start(f"--initial-cluster-version={version}", "--erase-within=10s")
-    node.logctl("topics", "create", "emails", f"--config=cleanup.policy={cleanup}")
+def test_jobs_that_stay_behind_a_dead_letter_are_named(start):
+    node = start("--erase-within=10s")
+    node.logctl("topics", "create", "emails", "--config=cleanup.policy=compact,delete")
     queue = create(node, "emails", "--delete-finished")
     for number in range(20):
         node.produce("emails", number, key=f"key {number}")

@@ -126,9 +126,8 @@ class Redrive(Case):
         self.assertEqual(self.redrive(queue, "--rate", "2"), 5)
         self.assertGreaterEqual(time.monotonic() - began, 2)
 
-    def test_a_redrive_waits_for_workers_when_too_many_jobs_are_scattered(self):
-        # In cluster version 5, such an entry can restate 273 ranges.
-        flags = "--max-record-bytes=1024", "--max-batch-bytes=32768", "--initial-cluster-version=5"
+    def test_a_redrive_brings_back_scattered_jobs_in_small_entries(self):
+        flags = "--max-record-bytes=1024", "--max-batch-bytes=32768"
         self.node = self.enterContext(Node(PROGRAMS, *flags))
         queue = self.queue_with_dead_letters()
         for first in range(0, 2000, 200):
@@ -137,10 +136,6 @@ class Redrive(Case):
             queue.settle(records[1::2])
             self.reject(queue, records[::2])
         sent = THREADS.submit(self.redrive, queue)
-        eventually("the queue is full", lambda: queue.counts().get("waiting", 0) > 273)
-        helper = self.queue("x")
-        with self.refused("QUEUE_FULL", saying="when workers have finished some"):
-            self.requeue(helper, helper.take()[0], queue, 1)
         jobs = []
         while len(jobs) < 1000:
             if records := queue.receive(1000, 1000):

@@ -127,15 +127,11 @@ class Commands(unittest.TestCase):
         self.assertIn("jobs/0@2, delivery 1: failed: its value cannot be decoded", result.stderr)
 
     def test_bytes_that_only_look_framed_are_printed_as_ever(self):
-        old = self.enterContext(Node("--initial-cluster-version=4"))
-        for node in self.node, old:
-            node.topic("binary", {"value": "\0abcde"})
-            result = node.run("consume -t binary --format json")
-            self.assertEqual((result.stderr, "value_error" in result.stdout), ("", False))
-            self.assertIn(
-                "value_error", node.run("consume -t binary --value-as registry --format json", status=1).stdout
-            )
-        self.assertIn("cluster upgrade", old.refusal("schemas list"))
+        node = self.node
+        node.topic("binary", {"value": "\0abcde"})
+        result = node.run("consume -t binary --format json")
+        self.assertEqual((result.stderr, "value_error" in result.stdout), ("", False))
+        self.assertIn("value_error", node.run("consume -t binary --value-as registry --format json", status=1).stdout)
 
     def test_the_level_decides_and_a_check_changes_nothing(self):
         node = self.node

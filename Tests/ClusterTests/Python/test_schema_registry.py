@@ -329,10 +329,8 @@ class Mishaps(test_mishaps.Case):
         self.assertEqual(register()["id"], known["id"] + 1)
         self.assertEqual(node.metric('proglog_schema_share_bytes{team="anonymous"}'), 32 << 20)
 
-    def test_a_restore_has_the_schemas_of_a_cluster_that_was_raised(self):
-        node = self.add("a", PORT, "--initial-cluster-version=4", *self.start_store())
-        self.assertEqual(ask(node, "GET", "/subjects"), 50301)
-        logctl("cluster", "upgrade", "--yes")
+    def test_a_restore_has_the_schemas(self):
+        node = self.add("a", PORT, *self.start_store())
         known = ask(node, "POST", "/subjects/s/versions", record())
         self.await_backup([node])
         _, [event] = stream_log(node)

@@ -61,14 +61,12 @@ extension ReplicationTests {
       }
     }
 
-    /// From version 5 on, a follower feeds the new member.
-    @Test(arguments: [("1", true), ("4", true), (newestClusterVersion, false)])
-    func `A new member gets past damage on its source before it votes`(version: String, leaderFeeds: Bool) async throws
-    {
-      try await LogdCluster.with(2, arguments: Self.arguments + ["--initial-cluster-version", version]) { cluster in
+    /// A follower feeds the new member.
+    @Test func `A new member gets past damage on its source before it votes`() async throws {
+      try await LogdCluster.with(2, arguments: Self.arguments) { cluster in
         try await fill(cluster, topic: "")
         let (leader, new) = (try await cluster.leader(), cluster.makeNode())
-        let source = leaderFeeds ? leader : cluster.others(than: leader)[0]
+        let source = cluster.others(than: leader)[0]
         try damage(150, of: source)
         try await cluster.restart(new)
         try await cluster.awaitJoined(new)

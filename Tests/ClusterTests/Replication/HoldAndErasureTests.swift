@@ -13,15 +13,12 @@ private func grep(_ text: String, in directories: [String]) async throws -> Stri
 }
 
 private let quick = ["--retention-interval", "100ms", "--max-store-bytes", "128KiB", "--max-record-bytes", "32KiB"]
-/// Version 3 keeps holds and erasure in the members' notes, and version 4 in the log.
-private let versions = ["3", newestClusterVersion]
 private let ballast = (0..<300).map { "kept \($0) \(String(repeating: "x", count: 1000))\n" }.joined()
 
 @Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))
 struct HoldTests {
-  @Test(arguments: versions)
-  func `A hold outlasts a crash of all and a leader that was away, until it is ended`(version: String) async throws {
-    try await LogdCluster.with(3, arguments: quick + ["--initial-cluster-version", version]) { cluster in
+  @Test func `A hold outlasts a crash of all and a leader that was away, until it is ended`() async throws {
+    try await LogdCluster.with(3, arguments: quick) { cluster in
       let addresses = cluster.addresses
       let away = cluster.others(than: try await cluster.leader())[0]
       try await away.crash()
@@ -47,12 +44,12 @@ struct HoldTests {
     }
   }
 
-  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"), arguments: ["1", "3", newestClusterVersion])
-  func `A restored cluster keeps what has expired, until its hold is over`(version: String) async throws {
+  @Test(.enabled(if: Python.isInstalled, "run 'make deps'"))
+  func `A restored cluster keeps what has expired, until its hold is over`() async throws {
     let (s3, directory) = (try await S3Server(isFaulty: false), try TemporaryDirectory())
     let old = try await LogdProcess(
       dataDirectory: directory.file("old"),
-      arguments: ["--archive-url", "s3://backups/a", "--initial-cluster-version", version], environment: s3.environment)
+      arguments: ["--archive-url", "s3://backups/a"], environment: s3.environment)
     try await logctl("produce expired", at: old.rpcAddress)
     #expect(try await old.stop() == 0)
     try await logctl("restore s3://backups/a --data-dir \(directory.file("new"))", environment: s3.environment)
@@ -69,14 +66,12 @@ struct HoldTests {
     withExtendedLifetime((s3, directory)) {}
   }
 
-  @Test(
-    .enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"),
-    arguments: ["1", newestClusterVersion])
-  func `Full disks keep their segments and refuse producers, until the hold is ended`(version: String) async throws {
+  @Test(.enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
+  func `Full disks keep their segments and refuse producers, until the hold is ended`() async throws {
     var disks: [SmallDisk] = []
     for _ in 0..<3 { disks.append(try await SmallDisk(bytes: 44 << 20)) }
     let directories = Dictionary(uniqueKeysWithValues: disks.enumerated().map { ($0, "\($1.path)/data") })
-    let arguments = quick + ["--retention-age", "1s", "--initial-cluster-version", version]
+    let arguments = quick + ["--retention-age", "1s"]
     await #expect(throws: Never.self) {
       try await LogdCluster.with(3, directories: directories, arguments: arguments) { cluster in
         let (addresses, full) = (cluster.addresses, cluster.others(than: try await cluster.leader())[0])
@@ -132,9 +127,8 @@ struct ErasureTests {
     try await logctl("produce --quiet --max-batch-bytes 30000 --topic kept", at: addresses, input: ballast)
   }
 
-  @Test(arguments: versions)
-  func `log merge erases from segments and files, and waits for a member that is down`(version: String) async throws {
-    try await LogdCluster.with(3, arguments: quick + ["--initial-cluster-version", version]) { cluster in
+  @Test func `log merge erases from segments and files, and waits for a member that is down`() async throws {
+    try await LogdCluster.with(3, arguments: quick) { cluster in
       let (addresses, directories) = (cluster.addresses, cluster.nodes.map(\.dataDirectory))
       try await logctl("topics create kept", at: addresses)
       try await keep(at: addresses)
@@ -158,10 +152,8 @@ struct ErasureTests {
     }
   }
 
-  @Test(arguments: versions)
-  func `An idle node erases within the deadline, and says when a hold keeps it from that`(version: String) async throws
-  {
-    let arguments = quick + ["--erase-within", "10s", "--initial-cluster-version", version]
+  @Test func `An idle node erases within the deadline, and says when a hold keeps it from that`() async throws {
+    let arguments = quick + ["--erase-within", "10s"]
     try await LogdCluster.with(1, arguments: arguments) { cluster in
       let (node, address) = (cluster.nodes[0], cluster.addresses)
       for command in ["topics create kept", "topics create gone"] {

@@ -1,5 +1,4 @@
 import Foundation
-import LogFormat
 import TestSupport
 import Testing
 
@@ -7,22 +6,15 @@ extension ReplicationTests.KafkaTests {
   /// The same requests to logd and to Apache Kafka; docs/reference/kafka-differences.md has the results.
   @Suite struct Oracle {
     private static let kafkaHome = ProcessInfo.processInfo.environment["KAFKA_HOME"] ?? ""
-    /// The older cluster versions that have topics. In the tests' arguments, `nil` stands for a node with default settings.
-    private static let olderVersions: [UInt32?] = (ClusterVersion.topics.rawValue..<ClusterVersion.newest.rawValue)
-      .map { $0 }
-    /// These two use every file of recorded answers once.
-    private static let recordedVersions: [UInt32?] = [nil, ClusterVersion.topics.rawValue]
 
-    @Test(arguments: [nil] + olderVersions)
-    func `Answers are those that Kafka was recorded to give, except for the documented differences`(
-      version: UInt32?
-    ) async throws {
-      try await compare(at: version, kafkaHome: "")
+    @Test func `Answers are those that Kafka was recorded to give, except for the documented differences`() async throws
+    {
+      try await compare(kafkaHome: "")
     }
 
-    @Test(.enabled(if: !kafkaHome.isEmpty, "set KAFKA_HOME to an Apache Kafka 4.3"), arguments: recordedVersions)
-    func `Answers are those of a running Kafka, except for the documented differences`(version: UInt32?) async throws {
-      try await compare(at: version, kafkaHome: Self.kafkaHome)
+    @Test(.enabled(if: !kafkaHome.isEmpty, "set KAFKA_HOME to an Apache Kafka 4.3"))
+    func `Answers are those of a running Kafka, except for the documented differences`() async throws {
+      try await compare(kafkaHome: Self.kafkaHome)
     }
 
     @Test func `Rights, quotas and passwords mean what they meant in Kafka's recorded answers`() async throws {
@@ -45,11 +37,9 @@ extension ReplicationTests.KafkaTests {
       }
     }
 
-    private func compare(at version: UInt32?, kafkaHome: String) async throws {
-      let arguments = version.map { ["--initial-cluster-version", "\($0)"] } ?? []
-      try await LogdCluster.with(1, arguments: arguments) { cluster in
-        try await expectSuccess(
-          of: "kafka_oracle.py", cluster, ["KAFKA_HOME": kafkaHome, "CLUSTER_VERSION": version?.description ?? ""])
+    private func compare(kafkaHome: String) async throws {
+      try await LogdCluster.with(1) { cluster in
+        try await expectSuccess(of: "kafka_oracle.py", cluster, ["KAFKA_HOME": kafkaHome])
       }
     }
 

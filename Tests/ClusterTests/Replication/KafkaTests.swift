@@ -20,10 +20,9 @@ extension ReplicationTests {
         nodes, arguments: arguments, environment: variables, security: security
       ) {
         cluster in
-        for command in [["cluster", "upgrade", "--yes"], ["topics", "create", "orders", "--partitions", "3"]] {
-          let result = try await runLogctl(command + ["--addr", cluster.addresses] + admin)
-          try #require(result.status == 0, "\(result.errors)")
-        }
+        let command = ["topics", "create", "orders", "--partitions", "3"]
+        let result = try await runLogctl(command + ["--addr", cluster.addresses] + admin)
+        try #require(result.status == 0, "\(result.errors)")
         try await body(cluster, cluster.nodes.map { "\($0.host):9092" }.joined(separator: ","))
       }
     }

@@ -31,7 +31,7 @@ extension ReplicationTests {
     }
 
     private func createTopics(at addresses: String) async throws {
-      for command in ["cluster upgrade --yes", "topics create audits", "topics create noise --retention-bytes 1"] {
+      for command in ["topics create audits", "topics create noise --retention-bytes 1"] {
         try await logctl(command, at: addresses)
       }
     }
@@ -168,7 +168,6 @@ extension ReplicationTests {
           guard result.status == 0 else { throw NeverHappened(description: result.errors) }
           return Int(result.output.dropLast())
         }
-        try await logctl("cluster upgrade --yes", at: cluster.addresses)
         try await logctl("topics create prices --partitions 2 --cleanup compact", at: cluster.addresses)
         try await check(writing: 0..<writes / 2)
         for node in cluster.nodes { try await node.crash() }

@@ -116,11 +116,5 @@ extension ReplicationTests {
       try await logctl("\(restore) --as shop.old", at: node.rpcAddress, environment: s3.environment)
       #expect(try await logctl("consume --topic shop.old --partition 0 --format json", at: node.rpcAddress) == after)
     }
-
-    @Test func `A cluster of version 2 says what a mirror needs`() async throws {
-      let directory = try TemporaryDirectory()
-      let node = try await LogdProcess(dataDirectory: directory.path, arguments: ["--initial-cluster-version", "2"])
-      #expect(await refusal(of: "mirror status old", at: node.rpcAddress).contains("version 3 is needed for mirrors"))
-    }
   }
 }

@@ -33,11 +33,9 @@ extension ReplicationTests {
     }
 
     @Test func `Topics are kept by all nodes, through the death of a leader and a restart of all`() async throws {
-      try await LogdCluster.with(3, arguments: ["--io-threads", "2", "--initial-cluster-version", "1"]) { cluster in
+      try await LogdCluster.with(3, arguments: ["--io-threads", "2"]) { cluster in
         let addresses = cluster.addresses
         _ = try await logctl(["produce", "before topics"], at: addresses)
-        let upgrade = try await logctl(["cluster", "upgrade", "--yes"], at: addresses)
-        #expect(upgrade.contains("the cluster has version \(newestClusterVersion)"))
         _ = try await logctl(["topics", "create", "orders", "--partitions", "4"], at: addresses)
         _ = try await logctl(["topics", "create", "audits"], at: addresses)
         _ = try await logctl(

@@ -48,17 +48,5 @@ extension ReplicationTests {
         }
       }
     }
-
-    @Test func `At version 2 a deletion is final, and what needs version 3 says so`() async throws {
-      try await LogdCluster.with(1, arguments: ["--initial-cluster-version", "2"]) { cluster in
-        try await logctl("topics create orders", at: cluster.addresses)
-        for command in [
-          "append --topic orders --group g --commit orders:0=0 a", "topics undelete orders", "topics list --deleted",
-          "cluster limits --group-bytes 8MiB",
-        ] { await expectRefusal(of: command, "version 3", cluster) }
-        let deletion = try await runLogctl(["topics", "delete", "orders", "--yes", "--addr", cluster.addresses])
-        #expect((deletion.output, deletion.errors) == ("topic orders is deleted\n", ""))
-      }
-    }
   }
 }
