@@ -687,7 +687,9 @@ let testTargets: [Target] = [
   // Real processes on loopback.
   .testTarget(
     name: "ClusterTests",
-    dependencies: ["Archive", "LogFormat", "Logd", "ProgLogAPI", "ProgLogClient", "S3", "TestSupport", nioCore],
+    dependencies: [
+      "Archive", "CommitLog", "LogFormat", "Logd", "ProgLogAPI", "ProgLogClient", "S3", "TestSupport", nioCore,
+    ],
     exclude: ["Go", "Golden", "KafkaPrograms", "Python"]),
   // A real API server, real pods; run by `make test-system` with a cluster.
   .testTarget(

@@ -103,13 +103,15 @@ struct TopicRestore {
   private func check(
     _ source: StoredTopic, with table: SchemaTable, _ target: MirrorConnection, _ options: MirrorOptions
   ) async throws {
-    func refusal(_ problem: String) -> ArchiveError {
+    @Sendable func refusal(_ problem: String) -> ArchiveError {
       ArchiveError("nothing was restored: topic \(self.topic): \(problem)")
     }
     let view = RegistryView(table, cache: SchemaCache()) { _, _ in true }
     let backup = ClusterRegistry { method, path, body in
       let request = try RegistryRequest(method: method, target: path, body: body)
-      guard case .answer(let answer) = view.review(request) else { return nil }
+      guard case .answer(let answer) = view.review(request) else {
+        throw refusal("a backup's schemas can only be read")
+      }
       return (answer.status, Array(answer.body.utf8))
     }.reader
     let inspector = SchemaInspector(source: backup, target.client, Self.remedies)
