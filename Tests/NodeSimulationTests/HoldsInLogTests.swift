@@ -10,37 +10,16 @@ import Testing
 
 @testable import NodeSimulation
 
-extension VersionPlan {
-  fileprivate static let three = VersionPlan(.version3)
-  fileprivate static let raisedToFour = VersionPlan(.version3, raisedTo: .version4)
-}
-
-/// Holds and erasure from cluster version 4 on. `NodeSimulationTests` meets them under random faults.
+/// Holds and erasure in the log. `NodeSimulationTests` meets them under random faults.
 @Suite struct HoldsInLogTests {
   private static let notePath = "\(Node.directory)/\(RetentionNote.fileName)"
 
-  @Test func `A replica without version 4 refuses the upgrade, and a log that has it`() throws {
-    try RetentionLab(.three, nodes: 1).use { lab in
-      #expect(throws: Command.Failure.self) { try lab.raiseToVersion4() }
-      #expect(lab.status(of: lab.cluster.leader)?.supportedVersion == .version3)
-    }
-    try RetentionLab(VersionPlan(.version4), nodes: 1).use { lab in
-      let released = RetentionLab(.three, nodes: 1).cluster
-      released.nodes[0].disk = SimulatedDisk(seed: 0, image: try lab.leader().disk.image)
-      released.start(released.nodes[0])
-      #expect(released.recorder.violation?.what.contains("version 4, and this release supports up to 3") == true)
-    }
-  }
-
-  @Test func `A hold outlasts the upgrade, its leader, and then the loss of all notes`() throws {
-    try RetentionLab(.raisedToFour).use { lab in
+  @Test func `A hold outlasts its leader, and then the loss of all notes`() throws {
+    try RetentionLab().use { lab in
       try lab.changeHold(to: .requested)
       let partition = try lab.createTopic().partition
       try lab.write(to: partition)
-      let first = try lab.leader()
-      try lab.raiseToVersion4()
-      #expect(lab.status(of: first)?.retention.source == .notesUntilAdopted)
-      lab.cluster.end(first, .powerLoss)
+      lab.cluster.end(try lab.leader(), .powerLoss)
       try lab.letRetentionRun()
       for node in lab.cluster.nodes {
         lab.cluster.end(node, .kill)
@@ -55,7 +34,7 @@ extension VersionPlan {
   }
 
   @Test func `The end of a hold does not count before it is committed`() throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       try lab.changeHold(to: .requested)
       _ = try lab.control { $0.changeHold(to: .resumed, until: 1) }
       let status = try #require(lab.status(of: lab.cluster.leader))
@@ -65,7 +44,7 @@ extension VersionPlan {
   }
 
   @Test func `A new member gets the table with its snapshot`() throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       try lab.changeHold(to: .resumed)
       let partition = try lab.createTopic().partition
       try lab.letRetentionRun()
@@ -82,7 +61,7 @@ extension VersionPlan {
   }
 
   @Test func `A full member that is behind hears of a hold and of its end`() throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       let partition = try lab.createTopic().partition
       let node = try lab.follower()
       node.disk.capacityBytes = node.disk.usedBytes
@@ -97,7 +76,7 @@ extension VersionPlan {
 
   @Test(arguments: [1, 3])
   func `Full disks keep a hold and a deleted topic, and still commit its end`(nodes: Int) throws {
-    try RetentionLab(.newest, nodes: nodes).use { lab in
+    try RetentionLab(nodes: nodes).use { lab in
       try lab.changeHold(to: .requested)
       let topic = try lab.createTopic()
       let partition = topic.partition
@@ -115,7 +94,7 @@ extension VersionPlan {
   }
 
   @Test func `A restored log holds, though its table has the end of a hold`() throws {
-    try RetentionLab(.newest, nodes: 1).use { lab in
+    try RetentionLab(nodes: 1).use { lab in
       try lab.changeHold(to: .resumed)
       let partition = try lab.createTopic().partition
       let node = try lab.leader()
@@ -135,9 +114,8 @@ extension VersionPlan {
     }
   }
 
-  @Test(arguments: [false, true])
-  func `The next leader finishes an erasure, and spares deleted topics`(isUpgraded: Bool) throws {
-    try RetentionLab(isUpgraded ? .raisedToFour : .newest).use { lab in
+  @Test func `The next leader finishes an erasure, and spares deleted topics`() throws {
+    try RetentionLab().use { lab in
       let earlier = try lab.createTopic(1).id
       let later = try lab.createTopic(2).id
       // The hold keeps the first leader from finishing.
@@ -145,7 +123,6 @@ extension VersionPlan {
       try lab.submit(.topic(.softDelete(id: earlier)))
       let index = try #require(lab.status(of: lab.cluster.leader)).raft.commitIndex.advanced(by: 1)
       try lab.control { $0.requestErasure(before: index) }
-      if isUpgraded { try lab.raiseToVersion4() }
       try lab.letRetentionRun()
       try lab.submit(.topic(.softDelete(id: later)))
       #expect(lab.state?.topics.deletedTopics.count == 2)

@@ -46,7 +46,7 @@ struct LostSegmentTests {
   }
 
   @Test func `A sole voter reports the loss, and so does a check of its files`() throws {
-    try RetentionLab(.newest, nodes: 1).use { lab in
+    try RetentionLab(nodes: 1).use { lab in
       _ = try loseSegments(of: [0], in: lab)
       let node = lab.cluster.nodes[0]
       try lab.run { lab.status(of: node)?.problem?.contains("oldest segments are missing") == true }
@@ -59,7 +59,7 @@ struct LostSegmentTests {
   }
 
   @Test func `The last voter that has the segments counts as the only copy`() throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       _ = try loseSegments(of: [1, 2], in: lab) { try lab.changeHold(to: .requested) }
       try lab.run { lab.cluster.leader === lab.cluster.nodes[0] }
       try lab.letRetentionRun()
@@ -83,9 +83,8 @@ struct LostSegmentTests {
     lab.cluster.nodes.allSatisfy { lab.status(of: $0)?.problem == nil && $0.server?.log.merged.lacking.isEmpty == true }
   }
 
-  @Test(arguments: [VersionPlan(.log), .newest])
-  func `A reader keeps the last copy of the topic log, and cannot be removed`(versions: VersionPlan) throws {
-    try RetentionLab(versions, nodes: 2).use { lab in
+  @Test func `A reader keeps the last copy of the topic log, and cannot be removed`() throws {
+    try RetentionLab(nodes: 2).use { lab in
       let reader = try lab.follower()
       let voter = try #require(lab.cluster.nodes.firstIndex { $0 !== reader })
       try lab.change(.demote(NodeID(reader.name))).get()
@@ -99,16 +98,14 @@ struct LostSegmentTests {
 
       try lab.change(.promote(NodeID(reader.name))).get()
       try lab.run { lab.cluster.leader === reader }
-      guard lab.state?.clusterVersion != .log else { return }
       try lab.run { isHealthy(lab) }
       let first = try lab.cluster.nodes[voter].server?.log.read(from: Offset(0), maximumBytes: 1).first
       #expect(first?.baseOffset == Offset(0))
     }
   }
 
-  @Test(arguments: [VersionPlan(.log), .newest])
-  func `A reader that was down keeps its records, although it cannot catch up`(versions: VersionPlan) throws {
-    try RetentionLab(versions, nodes: 2).use { lab in
+  @Test func `A reader that was down keeps its records, although it cannot catch up`() throws {
+    try RetentionLab(nodes: 2).use { lab in
       let reader = try lab.follower()
       let voter = try #require(lab.cluster.nodes.firstIndex { $0 !== reader })
       try lab.change(.demote(NodeID(reader.name))).get()
@@ -129,7 +126,7 @@ struct LostSegmentTests {
   }
 
   @Test func `A loss is reported when the voter that keeps the last copy is needed for a quorum`() throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       let leader = try lab.leader()
       let others = lab.cluster.nodes.filter { $0 !== leader }
       try writeLog(in: lab)
@@ -146,7 +143,7 @@ struct LostSegmentTests {
   }
 
   @Test func `A reader that has only a part of the lost records can be promoted`() throws {
-    try RetentionLab(.newest, nodes: 2).use { lab in
+    try RetentionLab(nodes: 2).use { lab in
       let reader = try lab.follower()
       let voter = try #require(lab.cluster.nodes.firstIndex { $0 !== reader })
       try lab.change(.demote(NodeID(reader.name))).get()
@@ -163,11 +160,9 @@ struct LostSegmentTests {
     }
   }
 
-  @Test(arguments: [VersionPlan(.log), .newest], [1, 3])
-  func `The topic log starts after a loss only when an administrator accepts it`(
-    versions: VersionPlan, nodes: Int
-  ) throws {
-    try RetentionLab(versions, nodes: nodes).use { lab in
+  @Test(arguments: [1, 3])
+  func `The topic log starts after a loss only when an administrator accepts it`(nodes: Int) throws {
+    try RetentionLab(nodes: nodes).use { lab in
       try writeLog(in: lab)
       #expect(try reviewLoss(in: lab).outcome == .nothingLost)
       try removeOldestSegments(of: Array(0..<nodes), in: lab)
@@ -187,7 +182,7 @@ struct LostSegmentTests {
 
   @Test(arguments: [1, 3])
   func `An accepted loss keeps the records before and after it, and retention goes on`(nodes: Int) throws {
-    try RetentionLab(.newest, nodes: nodes).use { lab in
+    try RetentionLab(nodes: nodes).use { lab in
       let forever = TopicSettings(retentionMilliseconds: .max, retentionBytes: TopicSettings.unlimited)
       let partition = try lab.createTopic(settings: forever).partition
       let expiring = try lab.createTopic(2).partition
@@ -225,7 +220,7 @@ struct LostSegmentTests {
 
   @Test(arguments: [false, true])
   func `A leader keeps the topic log for a voter that is down, and names it`(createsTopic: Bool) throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       try writeLog(in: lab)
       try removeOldestSegments(of: [0, 1], in: lab)
       let holder = lab.cluster.nodes[2]
@@ -246,27 +241,9 @@ struct LostSegmentTests {
     }
   }
 
-  @Test func `In version 1 the voter that has the records leads, and an upgrade brings them back to the others`() throws
-  {
-    try RetentionLab(VersionPlan(.log, raisedTo: .version4)).use { lab in
-      try writeLog(in: lab)
-      try removeOldestSegments(of: [0, 1], in: lab)
-      let holder = lab.cluster.nodes[2]
-      lab.cluster.end(holder, .kill)
-      _ = try lab.leader()
-      lab.cluster.start(holder)
-      try lab.run { lab.cluster.leader === holder }
-      try lab.raiseToVersion4()
-      try lab.run { isHealthy(lab) }
-      for log in lab.cluster.nodes.compactMap(\.server?.log) {
-        #expect(try log.read(from: Offset(0), maximumBytes: 1).first?.baseOffset == Offset(0))
-      }
-    }
-  }
-
   @Test(arguments: [[0], [1], [2], [0, 1], [0, 2], [1, 2]])
   func `Members get the records back from the others`(victims: [Int]) throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       let partition = try loseSegments(of: victims, in: lab)
       try lab.run {
         lab.cluster.nodes.allSatisfy { $0.server.map { $0.log.isContiguous && $0.log.merged.lacking.isEmpty } == true }

@@ -13,7 +13,7 @@ import Testing
 @Suite struct OpenTransactionTests {
   @Test("an open transaction stays hidden when the start of its partition moves past it during a read")
   func startPassesOpenTransaction() throws {
-    try RetentionLab(.newest, nodes: 1).use { lab in
+    try RetentionLab(nodes: 1).use { lab in
       let partition = try writeRecordAndOpenTransaction(in: lab)
       let server = try #require(try lab.leader().server)
       let process = server.process

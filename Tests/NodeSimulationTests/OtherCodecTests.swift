@@ -9,16 +9,11 @@ import Testing
 /// Three members and a restore each make other bytes of the records that compaction leaves.
 struct OtherCodecTests {
   private func script(_ body: (RetentionRun, _ compact: () throws -> Void) throws -> Void) throws {
-    let seed = try #require(
-      (UInt64(0)..<1000).first { seed in
-        let site = RetentionSite(seed: seed, transcript: nil)
-        let settings = site.cluster.settings
-        return settings.nodes == 3 && settings.versions == .newest && settings.hasOtherCodecs
-          && !settings.hasOddSettings
-          && site.services.store != nil
-      })
-    let run = RetentionRun(seed: seed, transcript: nil)
+    let run = RetentionRun(seed: 19, transcript: nil)
     defer { run.site.takeApart() }
+    let settings = run.cluster.settings
+    try #require(settings.nodes == 3 && settings.hasOtherCodecs && !settings.hasOddSettings)
+    try #require(run.site.services.store != nil)
     try run.formCluster()
     try run.createTopic("a", partitions: 1, ["cleanup.policy": "compact", "max.compaction.lag.ms": "1000"], by: .admin)
     let topic = try #require(run.model.topic(named: "a"))

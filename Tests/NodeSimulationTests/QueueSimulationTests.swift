@@ -37,7 +37,7 @@ struct QueueSimulationTests {
       "a total is checked exactly", "a lock outlasts a leader", "a postponed delivery does not count",
       "an interrupted delivery does not count",
     ]
-    let ofNodes: Set = ["version raised under load", "fault: full disk", "a transaction aborts"]
+    let ofNodes: Set = ["fault: full disk", "a transaction aborts"]
     try await SoundRun.meet(ofNodes.union(ofQueue.map { "queue: \($0)" }), in: "queue", from: Self.start)
   }
 

@@ -76,6 +76,7 @@ struct RetentionCoverageTests {
         token-jwks-ca-file token-jwks-refresh token-subject-claim token-clock-skew
         """,
         "It only refuses requests": "max-record-bytes max-batch-bytes limits-file max-staleness",
+        "Clients are served only at the newest cluster version": "initial-cluster-version",
         "It only creates topics with default settings": "kafka-auto-create dev",
         "It sets the pace of work, which is fixed so that months take a second": """
         retention-interval archive-interval merge-rate scrub-interval scrub-rate shutdown-timeout
@@ -104,6 +105,7 @@ struct RetentionCoverageTests {
         "Each run begins with it": "Bootstrap CreateAcls",
         "It only changes which requests are refused": "DeleteAcls SetUser DeleteUser SetQuotas SetLimits OverrideFile",
         "It only ends a wait, which a script of RetentionSimulationTests checks": "ConfirmDate",
+        "Clients are served only at the newest cluster version": "RaiseVersion",
         "The simulated cluster of Raft covers learners": "DemoteMember",
         "It needs lost files, which LostSegmentTests and the table of harms have": "AcceptLoss",
         "A mirrored topic follows its source, which MirrorSimulationTests checks": """

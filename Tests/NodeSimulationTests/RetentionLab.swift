@@ -22,10 +22,9 @@ final class RetentionLab {
   let members: MemberAdministrator
   private let services: FileServices
 
-  init(_ versions: VersionPlan, nodes: Int = 3) {
+  init(nodes: Int = 3) {
     var settings = NodeSettings(&scheduler.dice)
     settings.nodes = nodes
-    settings.versions = versions
     settings.checksAccess = false
     settings.localBytes = 0
     settings.diskMicroseconds = 100...200
@@ -127,12 +126,6 @@ final class RetentionLab {
   }
 
   func submit(_ command: Command) throws { _ = try ask { $0.submit(command, completion: $1) }.get() }
-
-  func raiseToVersion4() throws {
-    let peers = status(of: try leader())?.configuration?.voters ?? []
-    let supported = Dictionary(uniqueKeysWithValues: peers.map { ($0, ClusterVersion.version4) })
-    try submit(.version(VersionRaise(version: .version4, supported: supported)))
-  }
 
   /// Creates a topic of one partition. By default its records expire at once.
   func createTopic(

@@ -7,7 +7,7 @@ struct RetentionModelTests {
 
   /// Returns the fate of a record under a retention of 7 days.
   private func fate(after events: (inout RetentionModel) -> Void) -> Fate {
-    var model = RetentionModel(rules: .init(age: .days(7)), version: 6)
+    var model = RetentionModel(rules: .init(age: .days(7)))
     let place = model.append(RecordContent(value: "x"), to: RetentionModel.logTopic, partition: 0)
     events(&model)
     model.review()
@@ -48,7 +48,7 @@ struct RetentionModelTests {
   func `An older record crowds out a younger one only if its partition was idle and its time was shown again`(
     hours: Int, isCorrected: Bool, isIdle: Bool, mayGo: Bool
   ) throws {
-    var model = RetentionModel(rules: .init(bytes: 5000), version: 5)
+    var model = RetentionModel(rules: .init(bytes: 5000))
     model.createTopic("a", partitions: 1, settings: [:])
     func append(bytes: Int, to topic: Int) -> RecordPlace {
       model.observedAt = model.time.now
@@ -82,7 +82,7 @@ struct RetentionModelTests {
   func `A job that a reset passes may go only if it was finished before`(
     response: RetentionModel.Response, deadLetterTopic: String, resets: [Int], mayGo: Bool
   ) throws {
-    var model = RetentionModel(rules: .init(), version: 5)
+    var model = RetentionModel(rules: .init())
     model.createTopic("a", partitions: 1, settings: ["proglog.retention.follow.queues": "true"])
     let topic = try #require(model.topic(named: "a"))
     model.contents.queues["q"] = ModelQueue(settings: [ModelQueue.deadLetterSetting: deadLetterTopic])
@@ -96,13 +96,12 @@ struct RetentionModelTests {
     #expect(model.fate(of: place) == (mayGo ? .mayGo(Grounds(rule: "finished jobs")) : .mustBeKept))
   }
 
-  @Test(arguments: [4, 5], [false, true])
-  func `Only an outage before version 5 excuses a new folder`(version: Int, hasOutage: Bool) {
-    var model = RetentionModel(rules: .init(archiveRetention: .days(7)), version: version)
+  @Test(arguments: [false, true])
+  func `Not even an outage excuses a new folder`(hasOutage: Bool) {
+    var model = RetentionModel(rules: .init(archiveRetention: .days(7)))
     model.backups = [.init(contents: model.contents, time: model.time, folder: "c")]
     model.isStoreFailing = hasOutage
     model.review()
-    let isExcused = (try? model.observe(archiveFolder: "c.2")) != nil
-    #expect(isExcused == (version == 4 && hasOutage))
+    #expect(throws: RetentionFinding.self) { try model.observe(archiveFolder: "c.2") }
   }
 }

@@ -24,14 +24,13 @@ struct RetentionSimulationTests {
   }
 
   /// Runs a script on one node that has an archive, and keeps records for a day and backups for a week.
-  func script(version: ClusterVersion = .newest, _ body: (RetentionRun) throws -> Void) throws {
+  func script(_ body: (RetentionRun) throws -> Void) throws {
     let run = RetentionRun(seed: 257_770_967_828_506, transcript: nil)
     defer { run.site.takeApart() }
-    try #require(run.model.rules.archiveRetention == .days(7) && run.model.contents.version == 4)
+    try #require(run.model.rules.archiveRetention == .days(7))
     run.cluster.settings.retention.maximumAge = .days(1)
     run.model.rules.age = .days(1)
     try run.formCluster()
-    for _ in run.model.contents.version..<Int(version.rawValue) { try run.raiseVersion() }
     try body(run)
   }
 
@@ -44,11 +43,8 @@ struct RetentionSimulationTests {
     }
   }
 
-  @Test(arguments: [ClusterVersion.version4, .version5])
-  func `A backup outlasts an election during a gap, before version 5 in a former folder`(
-    version: ClusterVersion
-  ) throws {
-    try script(version: version) { run in
+  @Test func `A backup outlasts an election during a gap`() throws {
+    try script { run in
       try run.noteBackup()
       try run.failStore(completely: true)
       try run.produceToLog()
@@ -56,7 +52,7 @@ struct RetentionSimulationTests {
       try run.wait(.days(6))
       try run.restart(run.cluster.nodes[0])
       try run.failStore()
-      #expect(run.model.backups.map(\.isInFormerFolder) == [version == .version4])
+      #expect(run.model.backups.map(\.folder) == [run.cluster.archive?.folder])
     }
   }
 

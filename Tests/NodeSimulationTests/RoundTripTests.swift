@@ -44,7 +44,7 @@ import Testing
   }
 
   @Test func `A leader whose disk is the slowest serves the record that it has acknowledged`() throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       try createTopic(in: lab)
       let server = try #require(try lab.leader().server)
       server.process.diskMicroseconds = 50_000...50_000
@@ -59,7 +59,7 @@ import Testing
   }
 
   @Test func `A consumer stays at a quiet leader, is sent away by a busy one, and is served if it comes back`() throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       try createTopic(in: lab)
       let client = try LabClient(lab)
       _ = try client.pipeline([ApiVersionsRequest.with { $0.software = "librdkafka" }], version: 3)
@@ -108,7 +108,7 @@ import Testing
   }
 
   private func withDelay(_ body: (RetentionLab) throws -> Void) throws {
-    try RetentionLab(.newest).use { lab in
+    try RetentionLab().use { lab in
       try createTopic(in: lab)
       let microseconds = Int(Self.roundTrip.nanoseconds / 2000)
       lab.cluster.peers.delayMicroseconds = microseconds...microseconds

@@ -23,7 +23,7 @@ import Testing
 
     init() throws {
       var settings = NodeSettings(&scheduler.dice)
-      (settings.nodes, settings.versions, settings.checksAccess, settings.localBytes) = (3, .newest, false, 0)
+      (settings.nodes, settings.checksAccess, settings.localBytes) = (3, false, 0)
       (settings.diskMicroseconds, settings.networkMicroseconds) = (100...200, 100...200)
       (settings.clockErrorMilliseconds, settings.log.tailCacheBytes) = (0, 1 << 20)
       cluster = Cluster(settings, scheduler, Recorder(scheduler, transcript: nil))

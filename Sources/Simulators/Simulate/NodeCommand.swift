@@ -36,7 +36,7 @@ struct NodeCommand: AsyncParsableCommand {
   @Option(
     name: .customLong("with"),
     help:
-      "Choices that replace what each seed draws, such as 'versions=3-newest direct-writes=false': see docs/internals/simulation.md."
+      "Choices that replace what each seed draws, such as 'drill=copy direct-writes=false': see docs/internals/simulation.md."
   )
   var choices: String?
 

@@ -2,7 +2,7 @@
 ///
 /// Only debug builds can switch one on.
 package enum PlantedSpaceFault: String, CaseIterable, Sendable {
-  /// The rest of a compressed batch is stored uncompressed in every cluster version.
+  /// The rest of a compressed batch is stored uncompressed.
   case remaindersUncompressed
   /// The cluster's limit in bytes removes every run that has a part beyond it.
   case wholeRunsGo

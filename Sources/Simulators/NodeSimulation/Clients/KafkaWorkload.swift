@@ -8,7 +8,6 @@ final class KafkaWorkload: ClientWorkload {
   private static let group = "readers"
 
   private let context: ClientContext
-  private var hasStartedClients = false
   private var instances = 0
 
   init(world: any ClientWorld) { context = ClientContext(world) }
@@ -19,11 +18,6 @@ final class KafkaWorkload: ClientWorkload {
       startClients()
       client.close()
     }
-  }
-
-  func version3Began() {
-    context.servesKafka4 = true
-    if hasStartedClients, !context.isFinishing { startVersion3Clients() }
   }
 
   func finish(_ done: @escaping () -> Void) {
@@ -50,9 +44,8 @@ final class KafkaWorkload: ClientWorkload {
     let hasOneAddress = !context.world.frontServers.isEmpty
     if hasOneAddress || context.oneIn(2) { BalancedProducer(context).start() }
     if hasOneAddress { FrontProducer(context).start() }
-    hasStartedClients = true
     startMembers(context.pick([0, 0, 1, 2, 3]))
-    if context.servesKafka4 { startVersion3Clients() }
+    startOccasionalClients()
     if context.owners.claims.isEmpty || context.oneIn(3) { SoloConsumer(context).start() }
     for _ in 0..<context.pick([0, 2, 3]) { TableReader(context).start() }
     // Readers that come late find their first records in object storage.
@@ -63,7 +56,7 @@ final class KafkaWorkload: ClientWorkload {
     }
   }
 
-  private func startVersion3Clients() {
+  private func startOccasionalClients() {
     if context.world.checksAccess { AccessAdministrator(context).start() }
     if context.oneIn(context.world.checksAccess ? 2 : 5) { TableProber(context).start() }
     if context.oneIn(5) { TopicRestorer(context).start() }

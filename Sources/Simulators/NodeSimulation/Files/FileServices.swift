@@ -13,8 +13,6 @@ final class FileServices: @unchecked Sendable {  // Its tasks run on the schedul
   var longestStoreDelayMicroseconds: UInt64 = 20_000
   /// nil: this run has no archive.
   let store: SimulatedStore?
-  /// Told of a small file for which a disk has no space.
-  var onNoSpace: ([UInt8]) -> Void = { _ in }
   /// Told of each key that a node deletes.
   var onDelete: (String) -> Void = { _ in }
 
@@ -29,8 +27,7 @@ final class FileServices: @unchecked Sendable {  // Its tasks run on the schedul
     let files = NodeFiles(
       server.replica, settings: settings, retention: cluster.settings.retention(of: node.host),
       retentionInterval: Duration(cluster.settings.retentionInterval),
-      environment: SimulatedFileEnvironment(
-        process: process, foreignBytes: { [self] in foreignBytes }, onNoSpace: { [self] in onNoSpace($0) }),
+      environment: SimulatedFileEnvironment(process: process, foreignBytes: { [self] in foreignBytes }),
       members: network.client(of: process, at: node.host),
       logger: server.logger)
     network.serve(files, of: process, at: node.host)

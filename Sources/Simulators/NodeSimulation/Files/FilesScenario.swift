@@ -70,7 +70,6 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
     }
     services = FileServices(cluster, settings: settings, store: store)
     technician = Technician(cluster, network: services.network)
-    services.onNoSpace = holds.noteIsNotStored
     observe()
   }
 
@@ -93,9 +92,8 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
 
   func injectFault() {
     let scheduler = cluster.scheduler
-    let hasHoldsInLog = cluster.settings.versions.supported.has(.holdsInLog)
     let prefersFullDisk = cluster.settings.runsQueue && faults.contains(.fullDisk) && !scheduler.chance(percent: 25)
-    switch prefersFullDisk ? .fullDisk : scheduler.dice.pick(hasHoldsInLog ? faults + [.hold] : faults) {
+    switch prefersFullDisk ? .fullDisk : scheduler.dice.pick(faults + [.hold]) {
     case .flippedBit: rot.flip()
     case .fullDisk:
       // A queue writes too little to fill a margin, and only its leader's disk refuses its entries.
@@ -196,7 +194,7 @@ final class FilesScenario: Scenario, @unchecked Sendable {  // Its tasks run on 
       case .recovery: try await recovery.recover()
       case .restore: if let store { try await recovery.restore(from: store) }
       case .longOutage:
-        guard let store, settings.localBytes > 0, cluster.settings.versions.supported.has(.termOrigins) else { return }
+        guard let store, settings.localBytes > 0 else { return }
         try await OutageDrill(tiers: TierDrill(technician: technician, store: store)).run()
       }
     }

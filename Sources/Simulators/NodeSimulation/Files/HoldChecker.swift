@@ -6,7 +6,7 @@ import ReplicatedState
 import Replication
 import SimulatorCore
 
-/// Sets and ends holds on retention, and checks that one which a quorum has stored is known to every later leader.
+/// Sets and ends holds on retention, and checks that a committed one is known to every later leader.
 final class HoldChecker {
   /// This is far above the lengths that are requested here, and below the time that a run has to finish.
   private static let overlongSeconds: Int64 = 30
@@ -16,10 +16,6 @@ final class HoldChecker {
   /// With the newest hold that an administrator would have been told is stored.
   private var acknowledged = RetentionNote()
   private var acknowledgedIn = Term(0)
-  /// With the newest end of a hold that a full disk could not store. Its node has removed its note instead.
-  private var unstoredEnd = RetentionNote()
-  /// Once the log has the acknowledged hold, no full disk excuses its loss.
-  private var isInLog = false
 
   init(_ cluster: Cluster) { self.cluster = cluster }
 
@@ -47,10 +43,6 @@ final class HoldChecker {
     }
   }
 
-  func noteIsNotStored(_ bytes: [UInt8]) {
-    if let hold = RetentionNote(decoding: bytes)?.hold, hold.wasEnded { unstoredEnd.merge(RetentionNote(hold: hold)) }
-  }
-
   /// Call it often.
   func observe() {
     guard let leader = cluster.leader?.server else { return }
@@ -58,27 +50,17 @@ final class HoldChecker {
     guard status.knowsHold, status.raft.role.term >= acknowledgedIn else { return }
     var merged = status.retention.note
     merged.merge(acknowledged)
-    var newest = unstoredEnd
-    newest.merge(acknowledged)
-    if merged.hold != status.retention.note.hold, isInLog || newest.hold != unstoredEnd.hold {
+    if merged.hold != status.retention.note.hold {
       cluster.recorder.fail("a stored hold is not lost", "\(status.peer) does not know \(acknowledged)")
-    }
-    if status.retention.source == .table, !isInLog, let hold = acknowledged.hold, status.retention.shared?.hold == hold
-    {
-      isInLog = true
-      cluster.recorder.cover("hold carried into the log")
     }
     guard let hold = status.retention.shared?.hold, hold == merged.hold, hold != acknowledged.hold else { return }
     (acknowledged, acknowledgedIn) = (RetentionNote(hold: hold), status.raft.role.term)
-    isInLog = status.retention.source == .table
-    cluster.recorder.cover(isInLog ? "hold committed" : "hold stored by a quorum")
+    cluster.recorder.cover("hold committed")
   }
 
-  /// With version 4, a run ends only when the table is in use, and some leader has carried out the erasure that it asks for.
+  /// A run ends only when the table is in use, and some leader has carried out the erasure that it asks for.
   var unfinished: String? {
-    guard let state = cluster.leader?.server?.log.derivedState, state.clusterVersion.has(.holdsInLog) else {
-      return nil
-    }
+    guard let state = cluster.leader?.server?.log.derivedState else { return nil }
     if state.retention.cluster.isEmpty { return "the notes are not moved into the log" }
     return state.retention.requestedIndex > state.retention.erasedIndex ? "the requested erasure does not end" : nil
   }

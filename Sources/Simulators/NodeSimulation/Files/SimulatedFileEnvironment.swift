@@ -9,8 +9,6 @@ struct SimulatedFileEnvironment: FileEnvironment {
   let process: SimulatedProcess
   /// Returns the space that other processes have taken.
   let foreignBytes: @Sendable () -> Int
-  /// Told of a small file for which the disk has no space.
-  let onNoSpace: @Sendable ([UInt8]) -> Void
 
   var volume: (free: UInt64, all: UInt64)? {
     let (free, all) = process.disk.volume
@@ -32,14 +30,8 @@ struct SimulatedFileEnvironment: FileEnvironment {
   func replaceSmallFile(_ path: String, with bytes: [UInt8]) throws {
     let (disk, temporary) = (process.disk, path + ".new")
     defer { try? disk.remove(temporary) }
-    let file: any File
-    do throws(LogError) {
-      file = try disk.open(temporary, .created)
-      try file.write([ByteBuffer(bytes: bytes)], at: 0)
-    } catch {
-      if case .noSpace = error { onNoSpace(bytes) }
-      throw error
-    }
+    let file = try disk.open(temporary, .created)
+    try file.write([ByteBuffer(bytes: bytes)], at: 0)
     try file.sync()
     try disk.rename(temporary, to: path)
     try disk.syncDirectory(Node.directory)

@@ -25,10 +25,6 @@ struct TierDrill {
   var cluster: Cluster { technician.cluster }
 
   func prepare() async throws {
-    try await technician.wait {
-      cluster.leader?.server?.log.derivedState.clusterVersion == cluster.settings.versions.supported
-        ? nil : "the version is not raised"
-    }
     try await technician.endHold()
     // A fetch from a member that has crashed ends only with its timeout. What was written meanwhile would take minutes to merge.
     try await technician.wait {

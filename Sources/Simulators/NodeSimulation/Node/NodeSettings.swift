@@ -19,7 +19,8 @@ struct NodeSettings {
   }
 
   var nodes: Int
-  var versions: VersionPlan
+  /// Only a test of the raise begins with an older one.
+  var initialVersion = ClusterVersion.newest
   /// Clients show certificates, and ACLs apply.
   var checksAccess: Bool
   /// Bits flip on some disks.
@@ -78,7 +79,6 @@ struct NodeSettings {
     func has(_ feature: RunPlan.Switch) -> Bool {
       plan.switches[feature] ?? Dice.draws(feature.rawValue, percent: feature.percent, seed: featureSeed)
     }
-    versions = plan.versions ?? VersionPlan(seed: featureSeed, oldest: .topics)
     drill = plan.drill ?? TieredDrill(seed: featureSeed)
     mishap = plan.mishap ?? (plan.runsQueue || plan.producerPairs != nil ? .none : Mishap(seed: featureSeed))
     if nodes > 1, has(.oddClock) { oddClockError = .hours(featureSeed.isMultiple(of: 2) ? 2 : -2) }
@@ -87,7 +87,7 @@ struct NodeSettings {
     sharesState = has(.sharedState)
     hasOneAddress = nodes > 1 && !plan.runsQueue && has(.oneAddress)
     hasFetchSessions = has(.fetchSessions)
-    checksAccess = versions.supported.has(.accessInLog) && dice.below(4) == 0
+    checksAccess = dice.below(4) == 0
     hasBitRot = dice.below(2) == 0
     // Such a file is part of a checkpoint, whose damage only an administrator can repair.
     if !hasBitRot, dice.below(2) == 0 { log.maximumInlineTableBytes = 0 }
@@ -106,7 +106,6 @@ struct NodeSettings {
   mutating func useSorting() { log.seekBytes = 128 }
 
   private mutating func useTiering(_ dice: inout Dice) {
-    if !versions.supported.has(.tiering) { versions = VersionPlan(Feature.tiering.version) }
     (log.maximumStoreBytes, retentionInterval) = (4096, .milliseconds(200))
     localBytes = [1, 1, 4, 8][dice.below(4)] * log.maximumStoreBytes
     (log.remoteCache.chunkBytes, log.remoteCache.width) = [(1024, 4), (4096, 2), (1024, 8)][dice.below(3)]
@@ -116,9 +115,6 @@ struct NodeSettings {
   /// Repairs take many seconds, so no bits flip. Retention and merges come early enough to meet unfinished records.
   private mutating func useQueue(keepsTiering: Bool) {
     (runsQueue, hasBitRot, retentionInterval) = (true, false, .milliseconds(200))
-    // The queue's topics are created before the raise, and have settings that version 2 lacks.
-    versions.initial = max(versions.initial, Feature.keptSettings.version)
-    if !versions.supported.has(.queues) { versions.supported = .newest }
     nodes = min(nodes, 3)
     if !keepsTiering { localBytes = 0 }
   }

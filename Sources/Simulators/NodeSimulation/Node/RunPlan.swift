@@ -1,4 +1,3 @@
-import LogFormat
 package import SimulatorCore
 
 /// A seed, and the choices that replace what it would draw. Together they decide a run.
@@ -49,8 +48,6 @@ package struct RunPlan: Hashable, Sendable {
   package var isTiered = false
   /// Lowers the bound of the table of producers, so that a few clients fill it. Only builds with planted faults can do that.
   package var producerPairs: Int?
-  /// If these lack the run's queue or tiering, ``NodeSettings`` takes later ones.
-  package var versions: VersionPlan?
   package var drill: TieredDrill?
   package var mishap: Mishap?
   package var switches: [Switch: Bool] = [:]
@@ -63,7 +60,7 @@ package struct RunPlan: Hashable, Sendable {
   }
 }
 
-/// The text is the seed and then the choices, such as `42 tiered versions=3-newest drill=copy direct-writes=false`.
+/// The text is the seed and then the choices, such as `42 tiered drill=copy direct-writes=false`.
 extension RunPlan: PinnableRun {
   package init?(_ text: String) {
     let words = text.split(separator: " ")
@@ -81,9 +78,6 @@ extension RunPlan: PinnableRun {
       case "producer-pairs":
         guard let number = Int(value), number > 0 else { return nil }
         producerPairs = number
-      case "versions":
-        guard let plan = VersionPlan(value), plan.initial >= .topics else { return nil }
-        versions = plan
       case "drill":
         guard let chosen = TieredDrill(rawValue: value) else { return nil }
         drill = chosen
@@ -103,7 +97,6 @@ extension RunPlan: PinnableRun {
     if runsQueue { words.append("queue") }
     if isTiered { words.append("tiered") }
     if let producerPairs { words.append("producer-pairs=\(producerPairs)") }
-    if let versions { words.append("versions=\(versions)") }
     if let drill { words.append("drill=\(drill.rawValue)") }
     if let mishap { words.append("mishap=\(mishap.rawValue)") }
     words += switches.map { "\($0.key.rawValue)=\($0.value)" }.sorted()
@@ -111,20 +104,15 @@ extension RunPlan: PinnableRun {
   }
 
   /// Variations come first, because they keep the setup that has served before. A longer search tries other seeds in between.
-  /// Both leave the older version and the switches of a pin behind, so that the pins move towards what ships.
+  /// Both leave the switches of a pin behind, so that the pins move towards what ships.
   package func substitute(attempt: Int) -> RunPlan {
     var plan = self
     plan.switches = [:]
     if attempt < PinnedSeeds.runsPerFault || attempt.isMultiple(of: 2) {
       plan.variation += UInt64(attempt)
-      // A cluster that stays at version 2 draws other settings, so it would lose its setup.
-      if let versions, versions.supported > .topics {
-        plan.versions = versions.isRaised ? VersionPlan(versions.initial, raisedTo: .newest) : VersionPlan.newest
-      }
     } else {
       plan.seed += UInt64(attempt)
       plan.variation = 0
-      plan.versions = nil
     }
     return plan
   }

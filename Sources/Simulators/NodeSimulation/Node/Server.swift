@@ -54,10 +54,9 @@ final class Server {
   ) throws {
     var configuration = Replica.Configuration(
       maximumRecordBytes: 2048, raft: settings.raft,
-      initialClusterVersion: settings.versions.initial)
+      initialClusterVersion: settings.initialVersion)
     configuration.maximumStaleness = settings.maximumStaleness
     configuration.offsetsRetention = settings.offsetsRetention
-    configuration.supportedVersion = settings.versions.supported
     configuration.followerMode.busyEntries = settings.allowsWriteOnlyMode ? 5 : UInt64(UInt32.max)
     configuration.followerMode.readerSeconds = 1
     if settings.sharesState { configuration.leastSharedTableBytes = 0 }
@@ -105,7 +104,7 @@ final class Server {
       forwarder: forwarder, tracer: nil, logger: logger)
     connections = NIOLoopBound(KafkaConnections(handlers), eventLoop: process.loop)
     connections.value.startChecks()
-    timers = replica.startPeriodicTasks(retention: settings.retention(of: host), every: settings.retentionInterval)
+    timers = replica.startPeriodicTasks(countingEvery: settings.retentionInterval)
     (self.process, self.log, self.replica, self.logger) = (process, log, replica, logger)
     forwardingServer.value.findTunnelEnd = { [weak self] _ in
       { tunnel in

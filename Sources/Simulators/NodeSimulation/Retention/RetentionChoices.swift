@@ -37,7 +37,7 @@ enum RetentionChoices {
   static let nodeSettings = [
     "retention-age", "retention-bytes", "archive-url", "archive-retention", "erase-within", "local-bytes",
     "offsets-retention",
-    "initial-cluster-version", "max-store-bytes", "tail-cache-bytes", "election-timeout", "heartbeat-interval",
+    "max-store-bytes", "tail-cache-bytes", "election-timeout", "heartbeat-interval",
   ]
 
   /// The lengths of waits, stops, sleeps and holds.
@@ -69,7 +69,9 @@ enum RetentionOperation: String, CaseIterable {
   case createQueue, configureQueue, subscribe, work, respond, drain, redrive
   case resetQueue, purgeQueue, removeTopicFromQueue, deleteQueue
   case commitOffset, deleteGroup, registerSchema, deleteSchema
-  case hold, resume, erase, raiseVersion
+  case hold, resume, erase
+  /// Nobody acts, and the cluster is compared with the model once more.
+  case audit
   case wait, stop, restartMember, replaceMember, transferLeadership, changeNodeSettings
   case startWithOtherClocks, stepClocks, setOneClock, sleep
   case fillDisks, failStore, noteBackup, restore, recover
@@ -83,7 +85,7 @@ enum RetentionOperation: String, CaseIterable {
   /// faults.
   var percentOfSeeds: Int {
     switch self {
-    case .produce, .createTopic, .raiseVersion: 100
+    case .produce, .createTopic, .audit: 100
     case .wait, .createQueue, .restartMember, .work, .respond, .drain, .noteBackup: 85
     case .startWithOtherClocks, .stepClocks, .setOneClock, .sleep, .hold, .fillDisks, .purgeTopic, .deleteQueue,
       .removeTopicFromQueue:
@@ -98,7 +100,7 @@ enum RetentionOperation: String, CaseIterable {
     case .produce: 12
     case .wait, .work: 8
     case .createQueue, .respond, .drain, .redrive, .subscribe, .startWithOtherClocks, .restartMember: 3
-    case .produceCompressed, .createTopic, .raiseVersion, .configureTopic, .commitOffset, .stop, .stepClocks, .trim,
+    case .produceCompressed, .createTopic, .audit, .configureTopic, .commitOffset, .stop, .stepClocks, .trim,
       .undeleteTopic,
       .noteBackup:
       2
@@ -129,7 +131,6 @@ enum RetentionOperation: String, CaseIterable {
     case .hold: ["SetHold"]
     case .resume: ["EndHold"]
     case .erase: ["Merge"]
-    case .raiseVersion: ["RaiseVersion"]
     case .replaceMember: ["AddMember", "PromoteMember", "RemoveMember"]
     case .transferLeadership: ["TransferLeadership"]
     case .recover: ["Recover"]

@@ -103,10 +103,9 @@ extension RetentionRun {
   }
 
   func auditBackups() throws {
-    guard !model.backups.isEmpty, let current = archiveIndex else { return }
-    try model.observe(archiveFolder: current.cluster)
+    guard !model.backups.isEmpty, let index = archiveIndex else { return }
+    try model.observe(archiveFolder: index.cluster)
     for (number, backup) in model.backups.enumerated().reversed() {
-      let index = formerIndex(of: backup) ?? current
       let time = Self.timestamp(at: backup.time.now.trueTime)
       // If the clocks have shown that time again, a restore to it succeeds with a later base.
       if backup.grounds != nil, index.bases.allSatisfy({ $0.entries.upperBound.rawValue > backup.end }) {

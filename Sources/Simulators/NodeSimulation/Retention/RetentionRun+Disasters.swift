@@ -20,15 +20,8 @@ extension RetentionRun {
   }
 
   /// The cluster's folder in the store, or nil while its leader has not chosen one.
-  var archiveIndex: ArchiveIndex? { index(ofFolder: cluster.archive?.folder) }
-
-  /// Returns the folder of a backup if the cluster has left it.
-  func formerIndex(of backup: RetentionModel.Backup) -> ArchiveIndex? {
-    backup.folder == cluster.archive?.folder ? nil : index(ofFolder: backup.folder)
-  }
-
-  private func index(ofFolder folder: String?) -> ArchiveIndex? {
-    guard let store = site.services.store, let folder else { return nil }
+  var archiveIndex: ArchiveIndex? {
+    guard let store = site.services.store, let folder = cluster.archive?.folder else { return nil }
     return ArchiveIndex(cluster: folder, listing: (try? store.snapshot.list(folder)) ?? [:])
   }
 
@@ -77,7 +70,7 @@ extension RetentionRun {
       ? dice.pick(model.backups.filter { $0.grounds == nil }) : nil
     let backup = chosen ?? snapshot
     try awaitArchive()
-    guard let index = chosen.flatMap(formerIndex) ?? archiveIndex else { return }
+    guard let index = archiveIndex else { return }
     let time = chosen.map { Self.timestamp(at: $0.time.now.trueTime) }
     note("the cluster is lost, and restored to \(time?.rfc3339 ?? "the newest moment")")
     let disk = try restoredDisk(from: index, in: store.snapshot, to: time)

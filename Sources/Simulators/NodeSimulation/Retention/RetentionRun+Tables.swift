@@ -9,7 +9,7 @@ import Replication
 import Schemas
 import SimulatorCore
 
-/// The users' operations on groups, schemas, holds and the cluster's version.
+/// The users' operations on groups, schemas and holds.
 extension RetentionRun {
   func commitOffset(in topic: Int) throws {
     let group = pick(["billing", "reader-group"])
@@ -112,16 +112,5 @@ extension RetentionRun {
     note("admin asks for an erasure")
     server.process.loop.enter { files.requestErasure(before: server.status.commitIndex.advanced(by: 1)) }
     try settle()
-  }
-
-  func raiseVersion() throws {
-    let version = ClusterVersion(rawValue: UInt32(model.contents.version + 1))
-    guard version <= .newest else { return }
-    let server = try site.leader()
-    let peers = server.status.configuration?.configuration.voters ?? []
-    let raise = VersionRaise(version: version, supported: Dictionary(uniqueKeysWithValues: peers.map { ($0, version) }))
-    guard case .success = try site.ask(server, { server.replica.raiseVersion(raise, completion: $0) }) else { return }
-    note("admin raises the version to \(version)")
-    model.contents.version += 1
   }
 }

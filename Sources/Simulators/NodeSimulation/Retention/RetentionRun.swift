@@ -43,7 +43,7 @@ package final class RetentionRun {
     dice = Dice(seed: seed, stream: "users")
     hasPlainQueue = Dice.draws("a plain queue", percent: Self.plainQueuePercent, seed: seed)
     hasUnlimitedAge = Dice.draws("an unlimited age", percent: Self.unlimitedAgePercent, seed: seed)
-    model = RetentionModel(rules: site.drawRules(&dice), version: Int(site.cluster.settings.versions.initial.rawValue))
+    model = RetentionModel(rules: site.drawRules(&dice))
     let queueFactor = pick([1, 1, 3])
     for operation in RetentionOperation.allCases
     where Dice.draws(operation.rawValue, percent: operation.percentOfSeeds, seed: seed) {
@@ -67,9 +67,7 @@ package final class RetentionRun {
 
   func formCluster() throws {
     let settings = cluster.settings
-    note(
-      "\(settings.nodes) nodes of version \(settings.versions.initial), \(settings.localBytes) local bytes, \(model.rules)"
-    )
+    note("\(settings.nodes) nodes, \(settings.localBytes) local bytes, \(model.rules)")
     for node in cluster.nodes { cluster.start(node) }
     site.members.formCluster {}
     try site.awaitMembers()
@@ -122,7 +120,7 @@ package final class RetentionRun {
     case .hold: try changeHold(to: pick(RetentionChoices.durations))
     case .resume: try changeHold(to: nil)
     case .erase: try erase()
-    case .raiseVersion: try raiseVersion()
+    case .audit: break
     case .wait: try wait(likes("short waits") ? .minutes(2) : pick(RetentionChoices.durations))
     case .stop: try stop(for: pick(RetentionChoices.durations), clockError: model.time.clockError)
     case .restartMember: try restart(pick(cluster.nodes))

@@ -37,8 +37,8 @@ final class RetentionSite {
     var settings = NodeSettings(&dice)
     let hasArchive = dice.chance(perMille: 450)
     settings.nodes = dice.chance(perMille: 350) ? 3 : 1
-    let older: ClusterVersion = dice.chance(perMille: 250) ? .version3 : .version4
-    settings.versions = VersionPlan(dice.chance(perMille: 300) ? older : .newest, raisedTo: .newest)
+    // The pinned seeds depend on the position of the later draws.
+    for _ in 0..<2 { _ = dice.next() }
     settings.checksAccess = dice.chance(perMille: 500)
     settings.hasOddSettings = settings.nodes > 1 && dice.chance(perMille: 200)
     settings.localBytes = hasArchive && dice.chance(perMille: 200) ? settings.log.maximumStoreBytes : 0

@@ -6,16 +6,13 @@ import ReplicatedState
 import Replication
 import SimulatorCore
 
-/// Makes every node a voter, as the operator does: when the cluster is formed, and after a node has lost its volume. It also raises
-/// the cluster's version.
+/// Makes every node a voter, as the operator does: when the cluster is formed, and after a node has lost its volume.
 final class MemberAdministrator {
   private static let pollInterval = TimeAmount.milliseconds(20)
 
   private let cluster: Cluster
   /// A description of the change in progress; nil: all nodes are voters.
   private(set) var unfinished: String?
-  /// nil: the version is as planned.
-  private(set) var unraised: String?
 
   init(_ cluster: Cluster) { self.cluster = cluster }
 
@@ -28,27 +25,6 @@ final class MemberAdministrator {
         if case .failure(let refusal) = result { return cluster.recorder.fail("the cluster forms", "\(refusal)") }
         cluster.scheduler.schedule(in: .zero) { self.reconcile(then: done) }
       }
-    }
-  }
-
-  /// Asks until a node has applied the newest version that the nodes support.
-  func raiseVersion(in delay: TimeAmount, then done: @escaping () -> Void) {
-    let version = cluster.settings.versions.supported
-    unraised = "the version is not raised"
-    cluster.scheduler.schedule(in: delay) { [self] in
-      if let leader = cluster.leader?.server, !leader.process.loop.isPaused {
-        guard leader.process.loop.enter({ leader.replica.clusterVersion }) < version else {
-          cluster.recorder.note("the cluster has version \(version)")
-          cluster.recorder.cover("version raised under load")
-          unraised = nil
-          return done()
-        }
-        let peers = leader.status.configuration?.configuration.members.map(\.peer) ?? []
-        let raise = VersionRaise(
-          version: version, supported: Dictionary(uniqueKeysWithValues: peers.map { ($0, version) }))
-        leader.process.loop.enter { leader.replica.submit(.version(raise)) { _ in } }
-      }
-      raiseVersion(in: Self.pollInterval, then: done)
     }
   }
 

@@ -9,7 +9,6 @@ package enum SimulatedFeature: String, CaseIterable, Sendable {
   case stalledDisks = "stalled disks"
   case lastingFaults = "lasting faults"
   case replacedMembers = "replaced members"
-  case raisedVersion = "a raised version"
 
   /// A run has had the feature only if it has reached this situation. That the seed has drawn it is not enough.
   package var evidence: String {
@@ -32,7 +31,6 @@ package enum SimulatedFeature: String, CaseIterable, Sendable {
     case .stalledDisks: "fault: stalled disk"
     case .lastingFaults: "clients go on during a lasting fault"
     case .replacedMembers: "member replaced"
-    case .raisedVersion: "version raised under load"
     }
   }
 }

@@ -41,13 +41,6 @@ extension World: ClientWorld {
     }
   }
 
-  func has(_ feature: Feature, at address: String) -> Bool {
-    node(at: address).server.map { server in server.process.loop.enter { server.replica.clusterVersion.has(feature) } }
-      ?? false
-  }
-
-  func willHave(_ feature: Feature) -> Bool { cluster.settings.versions.supported.has(feature) }
-
   func termAsLeader(of address: String) -> Term? {
     node(at: address).server.flatMap { server in server.process.loop.enter { server.replica.termAsLeader } }
   }

@@ -34,8 +34,6 @@ package final class World {
   /// A record takes seconds to be merged, uploaded and evicted.
   private static let tieredFaultMilliseconds = 5000...7000
   private static let queueFaultMilliseconds = 1000...2000
-  /// Many clients start only after version 2, and they have to meet faults too.
-  private static let earlyRaiseMilliseconds = 0...1500
   /// From the end of the faults. Longer than the server's own timeouts for members, transactions and repairs.
   private static let progressTimeout = TimeAmount.seconds(90)
   /// Far more than a run needs: it ends one in which virtual time stands still.
@@ -137,34 +135,18 @@ package final class World {
 
   private func prepareClients() {
     recorder.note("the cluster has formed")
-    guard cluster.settings.runsQueue else { return beginFaults(beside: KafkaWorkload(world: self)) {} }
+    guard cluster.settings.runsQueue else { return beginFaults(beside: KafkaWorkload(world: self)) }
     let workload = QueueWorkload(world: self)
     unfinished = { workload.unfinished }
-    let hasQueues = cluster.settings.versions.initial.has(.queues)
-    workload.prepare(hasQueues: hasQueues) { [self] in
-      beginFaults(beside: workload) { if !hasQueues { workload.version4Began() } }
-    }
+    workload.prepare { [self] in beginFaults(beside: workload) }
   }
 
-  /// - Parameter onRaise: runs if the cluster's version is raised.
-  private func beginFaults(beside workload: any ClientWorkload, onRaise: @escaping () -> Void) {
+  private func beginFaults(beside workload: any ClientWorkload) {
     if plan.variation > 0 { scheduler.dice = Dice(seed: plan.seed, stream: "variation \(plan.variation)") }
     self.workload = workload
     unfinished = { workload.unfinished }
     workload.start()
     nemesis.start()
-    let versions = cluster.settings.versions
-    recorder.cover("cluster version: \(versions)")
-    if versions.initial.has(.kafka4) { workload.version3Began() }
-    if versions.isRaised {
-      // A queue needs most of the run for its workers.
-      let latest = faultMilliseconds.lowerBound / (cluster.settings.runsQueue ? 3 : 1)
-      let window = versions.initial.has(.kafka4) ? 0...latest : Self.earlyRaiseMilliseconds
-      members.raiseVersion(in: scheduler.duration(milliseconds: window)) {
-        if !versions.initial.has(.kafka4) { workload.version3Began() }
-        onRaise()
-      }
-    }
     scheduler.schedule(in: scheduler.duration(milliseconds: faultMilliseconds)) { [self] in
       nemesis.heal()
       // A full table of producers holds clients up by design, until a transaction of another one ends.
@@ -193,7 +175,7 @@ package final class World {
   private func awaitAgreement() {
     let agreement = Agreement(cluster: cluster)
     unfinished = { [members, scenarios] in
-      members.unfinished ?? members.unraised ?? agreement.unfinished ?? scenarios.lazy.compactMap(\.unfinished).first
+      members.unfinished ?? agreement.unfinished ?? scenarios.lazy.compactMap(\.unfinished).first
     }
     guard unfinished() == nil else { return scheduler.schedule(in: Self.pollInterval, awaitAgreement) }
     agreement.check()

@@ -1,7 +1,6 @@
 import Broker
 import LogFormat
 import NIOCore
-import ReplicatedState
 
 /// The simulated clients' view of the world: virtual time, seeded chance, and connections to the nodes' Kafka ports.
 ///
@@ -37,10 +36,6 @@ protocol ClientWorld: AnyObject {
   func progress(of address: String) -> NodeProgress?
   /// nil: the node is down, or does not take itself for the leader.
   func termAsLeader(of address: String) -> Term?
-  /// Whether a running node has a cluster version with the feature.
-  func has(_ feature: Feature, at address: String) -> Bool
-  /// Whether the run ends with such a version.
-  func willHave(_ feature: Feature) -> Bool
   /// Ends the leader's leadership, by a transfer or by stopping it.
   func replaceLeader()
 
@@ -96,8 +91,6 @@ protocol ClientConnection: AnyObject {
 /// The clients of one run, and the checks of what they were told.
 protocol ClientWorkload: AnyObject {
   func start()
-  /// The cluster has version 3, from the start or since now.
-  func version3Began()
   /// The faults are over. The clients end what they have begun, and then everything is read and compared.
   ///
   /// - Parameter done: runs when all checks have passed.

@@ -97,8 +97,7 @@ final class MirrorCopier {
         switch result {
         case .success(let answer): next(answer)
         case nil, .failure(.notWritten), .failure(.unconfirmed), .failure(.coordinator),
-          .failure(.table(MirrorRefusal.outdated)),
-          .failure(.needs):
+          .failure(.table(MirrorRefusal.outdated)):
           client.lastEvent = "is told \(result.map { "\($0)" } ?? "nothing")"
           client.forgetLeader()
           client.backOff { next(nil) }

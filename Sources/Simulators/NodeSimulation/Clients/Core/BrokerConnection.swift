@@ -61,7 +61,10 @@ final class BrokerConnection {
       })
     let encode: () -> ByteBuffer? = { [unowned self] in
       version = min(versions.upperBound, supported.first { $0.api == api.rawValue }?.newest ?? -1)
-      guard versions.contains(version) else { return reconnect(for: api) }
+      guard versions.contains(version) else {
+        context.world.fail("a node has the clients' versions", "\(address) lacks \(versions) of \(api.name)")
+        return nil
+      }
       return request.frame(RequestHeader(api: api, version: version, correlation: correlation, client: client))
     }
     var timeout = timeout
@@ -79,13 +82,6 @@ final class BrokerConnection {
       guard let self, pending.contains(where: { $0.correlation == correlation }) else { return }
       fail("\(api.name) timed out")
     }
-  }
-
-  /// The node advertised its versions before it knew of cluster version 3.
-  private func reconnect(for api: KafkaAPI) -> ByteBuffer? {
-    supported = []
-    context.world.schedule(in: .zero) { [weak self] in self?.fail("it lacks the version of \(api.name)") }
-    return nil
   }
 
   /// No completion runs afterwards.

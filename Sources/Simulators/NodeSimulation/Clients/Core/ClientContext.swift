@@ -18,10 +18,9 @@ final class ClientContext {
   private let longestPause: Int
   /// One in so many requests times out almost at once, so that retries meet their first copies without any fault.
   private let earlyTimeoutOdds: Int
-  /// The percentage of the members started at cluster version 3 that speak the consumer protocol.
+  /// The percentage of the members that speak the consumer protocol.
   let consumerProtocolPercent: Int
 
-  var servesKafka4 = false
   /// The ID of each ``WorkloadTopic``, by name.
   var topicIDs: [String: KafkaID] = [:]
   /// The keys that producers write to the compacted topic at present.

@@ -48,7 +48,7 @@ final class BalancedProducer {
     case .failure(.denied(let denial)):
       context.reporter.require(denial.subject.text == user, check, "\(user ?? "an administrator") is told: \(denial)")
       context.records.refused(records)
-    case .failure(.notWritten), .failure(.unconfirmed), .failure(.needs): context.records.refused(records)
+    case .failure(.notWritten), .failure(.unconfirmed): context.records.refused(records)
     case .failure(let error): context.reporter.fail("only documented errors", "\(client.name): \(error)")
     }
   }

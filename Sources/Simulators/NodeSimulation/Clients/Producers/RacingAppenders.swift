@@ -5,7 +5,7 @@ import PlantedFaults
 import ReplicaInterface
 import ReplicatedState
 
-/// Programs that read the same end of a partition, and all append on that condition. At version 3, some move a group's offset too.
+/// Programs that read the same end of a partition, and all append on that condition. Some move a group's offset too.
 final class RacingAppenders {
   /// Every append has a condition on the first, so that the group's offset moves in the order of the races.
   private static let partitions = [PartitionKey(.orders, 0), PartitionKey(.orders, 1)]
@@ -37,7 +37,7 @@ final class RacingAppenders {
         (remaining, winners) = (remaining - 1, winners + (succeeded ? 1 : 0))
         guard remaining == 0 else { return }
         if winners == 1 { context.world.cover("one of several conditional appends wins") }
-        guard context.servesKafka4, context.oneIn(3) else { return context.pause(then: start) }
+        guard context.oneIn(3) else { return context.pause(then: start) }
         client.fetchOffsets(of: Self.offset.group, in: [Self.offset.partition]) { _ in self.start() }
       }
     }
@@ -55,7 +55,7 @@ final class RacingAppenders {
       request.parts.append(.init(partition.name, expectedEnd: Offset(UInt64(end)), records: records.map(\.encoded)))
       return records
     }
-    let commit = context.servesKafka4 && context.oneIn(2) ? context.groups.makeBareCommit(Self.offset, in: whole) : nil
+    let commit = context.oneIn(2) ? context.groups.makeBareCommit(Self.offset, in: whole) : nil
     request.commit = commit.map {
       GroupCommit(group: Self.offset.group, offsets: [.init(Self.offset.partition.name, offset: UInt64($0))])
     }
@@ -71,8 +71,7 @@ final class RacingAppenders {
         if commit != nil { context.world.cover("an append moves a group's offset") }
         return completion(true)
       case nil, .failure(.notWritten(.leadershipLost)): context.world.cover("an append has an unknown outcome")
-      case .failure(.unexpectedEnds), .failure(.notWritten), .failure(.unconfirmed), .failure(.coordinator),
-        .failure(.needs):
+      case .failure(.unexpectedEnds), .failure(.notWritten), .failure(.unconfirmed), .failure(.coordinator):
         whole.resolve(isCommitted: false, context.reporter, because: "it was refused")
         for batch in batches { context.records.refused(batch) }
       case .failure(let error): context.reporter.fail("only documented errors", "\(whole): \(error)")

@@ -35,9 +35,11 @@ final class TransactionalProducer {
   }
 
   /// Begins an epoch, which aborts what is open.
-  func start() {
+  ///
+  /// - Parameter mayUseVersion2: applies to this epoch only.
+  func start(mayUseVersion2: Bool = true) {
     guard !hasSuccessor else { return client.close() }
-    usesVersion2 = context.servesKafka4 && context.oneIn(2)
+    usesVersion2 = mayUseVersion2 && context.oneIn(2)
     client.versions =
       usesVersion2
       ? [.produce: 12...12, .endTxn: 5...5, .txnOffsetCommit: 5...5]

@@ -5,7 +5,7 @@ import ReplicatedState
 
 /// Checks locks, key order, counts and pauses in a ``QueueHistory``.
 ///
-/// A lock ends with its time, its worker's verdict, its share session or, before version 5, its leader's term, and for no other reason.
+/// A lock ends with its time, its worker's verdict or its share session, and for no other reason.
 /// A receipt is also refused for as long as its topic is deleted.
 struct LockChecker {
   private static let neverEarly = "no record is delivered early"
@@ -61,8 +61,7 @@ struct LockChecker {
 
     if earlier.contains(where: { $0.kind != .renew && $0.outcome == .done }) { return true }
     // A new leader adds time to the locks that it inherits.
-    if world.willHave(.lastingLocks), !verdict.span.sharesTerm(with: delivery.span) { return false }
-    if let term = verdict.span.term, delivery.span.term ?? term != term { return true }
+    if !verdict.span.sharesTerm(with: delivery.span) { return false }
     let starts = [delivery.span] + earlier.filter { $0.kind == .renew && $0.mayBeDone }.map(\.span)
     return starts.allSatisfy {
       $0.answeredAt < verdict.span.sentAt && $0.answeredAt + plan.lockDuration < verdict.span.sentAt
@@ -87,8 +86,7 @@ struct LockChecker {
     for held in deliveries {
       let end = earliestEnd(of: held)
       for other in deliveries
-      where other !== held && (held.outlastsLeader && other.span.writesLocks || held.span.sharesTerm(with: other.span))
-      {
+      where other !== held && (held.outlastsLeader || held.span.sharesTerm(with: other.span)) {
         // An answer that was sent before the lock began can arrive late.
         let time = other.span.answeredAt
         let isBelieved =
@@ -143,7 +141,7 @@ struct LockChecker {
       if case .postpone = $0.kind { $0.mayBeDone } else { false }
     }
     // Counts do not order such deliveries, which leaves them to the check of beliefs.
-    if later.count == earlier.count, mayBePostponed || !isSameTerm && world.willHave(.lastingLocks) {
+    if later.count == earlier.count, mayBePostponed || !isSameTerm {
       return world.cover(
         isSameTerm ? "queue: a postponed delivery does not count" : "queue: an interrupted delivery does not count")
     }

@@ -12,12 +12,9 @@ struct RequestSpan {
   /// The term in which the node led from the request until the answer; nil: there is no such term.
   private(set) var term: Term?
   private let termWhenSent: Term?
-  /// Whether the locks that the request took are certainly in the log.
-  let writesLocks: Bool
 
   init(to node: String, _ world: any ClientWorld) {
     (self.node, sentAt, termWhenSent) = (node, world.now, world.termAsLeader(of: node))
-    writesLocks = world.has(.lastingLocks, at: node)
   }
 
   func answered(_ world: any ClientWorld) -> RequestSpan {
@@ -57,7 +54,7 @@ final class SeenDelivery: CustomStringConvertible {
   }
 
   /// Whether the worker may rely on its lock under any leader.
-  var outlastsLeader: Bool { span.writesLocks && session == nil }
+  var outlastsLeader: Bool { session == nil }
 
   var description: String { "delivery \(count) of \(record.partition)@\(offset)" }
 }

@@ -23,24 +23,20 @@ final class QueueWorkload: ClientWorkload {
   var unfinished: String { context.unfinished }
 
   /// Creates the topics before the faults begin, because that would take up most of a run.
-  ///
-  /// - Parameter hasQueues: false: the cluster has version 3, and ``version4Began()`` follows.
-  func prepare(hasQueues: Bool, then next: @escaping () -> Void) {
+  func prepare(then next: @escaping () -> Void) {
     context.world.note("\(plan)")
     context.isPreparing = true
-    context.deletesTopics = hasQueues && !context.world.purgesEarly && context.oneIn(2)
+    context.deletesTopics = !context.world.purgesEarly && context.oneIn(2)
     client.create(plan.topics[...]) { [self] in
       client.create(QueuePlan.results.topic) { [self] in
-        if hasQueues { createDeadLetterTopic { self.createQueue(then: next) } } else { next() }
+        createDeadLetterTopic { self.createQueue(then: next) }
       }
     }
   }
 
   func start() {
     context.isPreparing = false
-    if context.world.bootstrapServers.contains(where: { context.world.has(.schemas, at: $0) }), context.oneIn(3) {
-      startSchemaWriters()
-    }
+    if context.oneIn(3) { startSchemaWriters() }
     if context.oneIn(3) { PlainProducer(context).start() } else { IdempotentProducer(context, lifetime: .max).start() }
     if context.deletesTopics {
       let hidesDeadLetters = plan.hasDeadLetters && context.oneIn(3)
@@ -49,7 +45,7 @@ final class QueueWorkload: ClientWorkload {
         context.world.schedule(in: context.milliseconds(0...1000), hider.start)
       }
     } else if context.oneIn(3) {
-      TransactionalProducer(.init("billing"), context).start()
+      TransactionalProducer(.init("billing"), context).start(mayUseVersion2: false)
     }
     // Most of what can go wrong in a queue needs a new leader, which the nemesis does not bring to every short run.
     context.world.schedule(in: context.milliseconds(300...1500)) { [context] in
@@ -68,9 +64,6 @@ final class QueueWorkload: ClientWorkload {
       setup.close()
     }
   }
-
-  func version3Began() { context.servesKafka4 = true }
-  func version4Began() { createDeadLetterTopic { self.createQueue {} } }
 
   func finish(_ done: @escaping () -> Void) {
     context.finish { [history] in QueueAudit(history, done: done).start() }

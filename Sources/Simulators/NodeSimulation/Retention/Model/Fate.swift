@@ -2,8 +2,6 @@
 enum RetentionException: String, CaseIterable {
   /// The cluster cannot tell this from downtime, so after a day things may go early by as much as the clocks have moved.
   case clocksMovedWhileDown = "a quorum's clocks moved forward while its nodes were down, and stayed so for a day"
-  /// Its log cannot keep the history of the clocks, so a later leader may take any step forward for downtime.
-  case clocksMovedBeforeVersion4 = "the clocks moved forward after a step before cluster version 4"
   /// The backup is kept, and can be restored once the clocks have passed its time again.
   case restoreToLaterTime = "a restore cannot name a time before which the clocks were set back"
   /// Merged files have no other trace of the order between partitions, so it counts as appended at the later passage.
@@ -18,8 +16,6 @@ enum RetentionException: String, CaseIterable {
   case finishedJobAfterCompactedJob = "a finished job waits for an earlier one that compaction has removed"
   /// Its time is in the future, so the new leader assumes that the next sweep was just about to begin.
   case lastSweepUndated = "erasure is reported early by a leader that cannot date the last sweep"
-  /// The backup must still be restorable from there, and nothing erases it.
-  case backupInFormerFolder = "an outage of the store has left a backup from before version 5 in a former folder"
 }
 
 /// The reason for which something may go.
@@ -29,7 +25,7 @@ struct Grounds: Equatable {
 
   /// Returns nil if `rule` finds none, even with an exception.
   static func find(_ rule: (RetentionException?) -> String?) -> Grounds? {
-    for exception in [nil, RetentionException.clocksMovedWhileDown, .clocksMovedBeforeVersion4, .timestampShownAgain] {
+    for exception in [nil, RetentionException.clocksMovedWhileDown, .timestampShownAgain] {
       if let found = rule(exception) { return Grounds(rule: found, exception: exception) }
     }
     return nil

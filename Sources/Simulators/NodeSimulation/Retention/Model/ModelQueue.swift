@@ -17,8 +17,6 @@ struct ModelJob {
     var delivery: Int
     var since: Timeline.Point
     var duration: Duration
-    /// It was taken or renewed under cluster version 5 or later.
-    var outlastsLeader: Bool
   }
 
   struct Pause {
@@ -62,10 +60,6 @@ struct ModelQueue {
   var topics: [Int: Bool] = [:]
   var formerDeadLetterTopics: Set<String> = []
   var wasMadeByConsumer = false
-  /// It was reset or purged.
-  var hasSkipped = false
-  /// It had a topic before cluster version 6, so all jobs between two skips may count as skipped.
-  var hasHadNotes = false
   /// A job that waits for its own time stays in backoff when the setting is removed.
   var hadTimeHeader = false
   var jobs: [RecordPlace: ModelJob] = [:]

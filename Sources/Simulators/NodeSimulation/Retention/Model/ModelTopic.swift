@@ -37,7 +37,6 @@ struct ModelRecord {
     var first: Int
     var count: Int
     var bytes: Int
-    var keepsCodec: Bool
   }
 
   var content: RecordContent
@@ -48,7 +47,7 @@ struct ModelRecord {
   var goneAt: Timeline.Point?
   /// They outlast a change of settings until the cluster has settled, because a merge may be under way.
   var grounds: Grounds?
-  /// Since then it has been a finished job that nothing needs, in a cluster version that can remove it anywhere.
+  /// Since then it has been a finished job that nothing needs.
   var removableSince: Timeline.Point?
   /// It is such a job, and its file is in object storage.
   var isStoredJob = false

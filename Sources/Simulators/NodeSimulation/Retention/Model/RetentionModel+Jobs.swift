@@ -6,10 +6,6 @@ extension RetentionModel {
     case postpone(by: Duration)
   }
 
-  /// From this cluster version on, a lock survives a change of leader.
-  private static let versionOfLastingLocks = 5
-  /// From this cluster version on, a finished job goes whatever lies before it.
-  static let versionOfGaps = 6
   /// The model hears of a lock within this time.
   private static let lockTolerance = Duration.seconds(3)
   private static let lockExtension = Duration.seconds(10)
@@ -27,7 +23,6 @@ extension RetentionModel {
         queue.jobs[place] = contents.formerJobs[name]?.removeValue(forKey: place) ?? ModelJob(state: state)
       }
     }
-    if contents.version < Self.versionOfGaps { queue.hasHadNotes = true }
     let mayDelete = mayTrim && !contents.topics[topic].rules.takesDeadLetters
     queue.topics[topic] = queue.topics[topic] == true || mayDelete
     contents.queues[name] = queue
@@ -35,8 +30,8 @@ extension RetentionModel {
 
   mutating func remove(topic: Int, from name: String) {
     guard var queue = contents.queues[name] else { return }
-    for (place, job) in queue.jobs where place.topic == topic && contents.version >= Self.versionOfGaps {
-      let isFinished = (job.state == .accepted || job.state == .dead) && !queue.hasHadNotes
+    for (place, job) in queue.jobs where place.topic == topic {
+      let isFinished = job.state == .accepted || job.state == .dead
       let mayHaveEnded = job.mayHaveEnded || job.state == .failing
       guard mayHaveEnded || job.state == .uncertain else { continue }
       contents.formerJobs[name, default: [:]][place] = ModelJob(
@@ -60,7 +55,6 @@ extension RetentionModel {
     // The backoff of a running job may go by the old settings or by the new ones.
     for (place, job) in queue.jobs {
       queue.jobs[place]?.askedAt = nil
-      if job.lock?.outlastsLeader == false { queue.jobs[place]?.lock = nil }
       guard let backoff = job.pause?.backoff else { continue }
       let longest = max(backoff, queue.longestBackoff)
       queue.jobs[place]?.pause?.backoff = longest
@@ -73,7 +67,6 @@ extension RetentionModel {
 
   /// The jobs that a reset passes over are skipped.
   mutating func reset(_ name: String, to start: RecordPlace) {
-    contents.queues[name]?.hasSkipped = true
     for place in places(in: start.topic) where place.partition == start.partition {
       if place >= start {
         contents.queues[name]?.jobs[place] = ModelJob()
@@ -86,11 +79,10 @@ extension RetentionModel {
   }
 
   mutating func purge(_ name: String) {
-    contents.queues[name]?.hasSkipped = true
     for (place, job) in contents.queues[name]?.jobs ?? [:]
     where job.mayBeUnfinished && contents.topics[place.topic].state == .live {
       contents.queues[name]?.jobs[place]?.askedAt = nil
-      guard job.lock?.outlastsLeader != true || !isLocked(job) else { continue }
+      guard !isLocked(job) else { continue }
       contents.queues[name]?.jobs[place]?.state = job.deliveries == 0 ? .skipped : .uncertain
       contents.queues[name]?.jobs[place]?.lock = nil
     }
@@ -165,9 +157,7 @@ extension RetentionModel {
   }
 
   private func lock(_ job: inout ModelJob, in queue: ModelQueue, delivery: Int) {
-    job.lock = ModelJob.Lock(
-      delivery: delivery, since: time.now, duration: queue.lockDuration,
-      outlastsLeader: contents.version >= Self.versionOfLastingLocks)
+    job.lock = ModelJob.Lock(delivery: delivery, since: time.now, duration: queue.lockDuration)
     job.pause = .init(since: time.now, duration: queue.lockDuration, backoff: queue.longestBackoff)
   }
 
@@ -175,7 +165,6 @@ extension RetentionModel {
   private func isLocked(_ job: ModelJob) -> Bool {
     guard let lock = job.lock, lock.since.clockChanges == time.now.clockChanges else { return false }
     return time.now.trueTime - lock.since.trueTime + Self.lockTolerance < lock.duration
-      && (lock.outlastsLeader || lock.since.leaderChanges == time.now.leaderChanges)
   }
 
   mutating func finish(_ place: RecordPlace, in name: String, as state: ModelJob.State) {
@@ -216,8 +205,7 @@ extension RetentionModel {
     return !queues.isEmpty && !mayHoldLetters(place.topic) && groups(yetToRead: place).isEmpty
       && queues.allSatisfy { queue in
         let state = queue.jobs[place]?.state
-        return queue.topics[place.topic] == true && !(queue.hasSkipped && queue.hasHadNotes)
-          && (state == .accepted || state == .dead)
+        return queue.topics[place.topic] == true && (state == .accepted || state == .dead)
       }
       && !mayHaveLetter(place) && !mayAwaitDeletedLetters(place.topic)
   }

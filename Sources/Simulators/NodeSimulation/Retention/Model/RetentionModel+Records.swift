@@ -50,7 +50,6 @@ extension RetentionModel {
         if let grounds = Grounds.find({ rule(removing: place, granting: $0) }) { self[place].grounds = grounds }
       }
     }
-    guard contents.version >= Self.versionOfGaps else { return }
     for place in all.filter({ contents.topics[$0].rules.followsQueues }).flatMap(places) {
       self[place].removableSince = isSurelyFinished(place) ? self[place].removableSince ?? time.now : nil
     }

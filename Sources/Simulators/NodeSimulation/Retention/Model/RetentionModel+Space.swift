@@ -5,15 +5,12 @@ extension RetentionModel {
     var archivedFiles = 0
   }
 
-  /// From this cluster version on, the rest of a compacted batch keeps its codec.
-  private static let versionOfKeptCodecs = 6
   /// A node uses up to one and a half times the retained data, plus this many segments.
   private static let spareSegments = 4
 
   mutating func append(compressed contents: [RecordContent], bytes: Int, to topic: Int, partition: Int) {
     let batch = ModelRecord.Batch(
-      first: self.contents.topics[topic].partitions[partition].count, count: contents.count, bytes: bytes,
-      keepsCodec: self.contents.version >= Self.versionOfKeptCodecs)
+      first: self.contents.topics[topic].partitions[partition].count, count: contents.count, bytes: bytes)
     for content in contents {
       let place = append(content, to: topic, partition: partition)
       self[place].batch = batch
@@ -26,9 +23,7 @@ extension RetentionModel {
     var counted = Set<RecordPlace>()
     return places.reduce(0) { sum, place in
       let record = self[place]
-      guard let batch = record.batch, batch.keepsCodec || !contents.topics[place.topic].wasCompacted else {
-        return sum + record.content.bytes + Self.overheadBytes
-      }
+      guard let batch = record.batch else { return sum + record.content.bytes + Self.overheadBytes }
       let isNew = counted.insert(RecordPlace(topic: place.topic, partition: place.partition, offset: batch.first))
         .inserted
       return sum + (isNew ? batch.bytes + Self.overheadBytes : 0)

@@ -3,8 +3,6 @@ extension RetentionModel {
   private static let longestUndeleteWindow = Duration.days(1)
   /// A deleted topic takes this part of a short erasure deadline.
   private static let undeleteShare = 7
-  /// From this cluster version on, a new leader can prove after a gap that the archive's folder is its own.
-  private static let versionOfTermOrigins = 5
 
   private var undeleteWindow: Duration { min(Self.longestUndeleteWindow, rules.erasureMargin / Self.undeleteShare) }
 
@@ -40,9 +38,8 @@ extension RetentionModel {
     contents.schemas = contents.schemas.mapValues { $0 == subject ? nil : $0 }
   }
 
-  /// From cluster version 4, a longer hold in the backup applies instead.
+  /// A longer hold in the backup applies instead.
   mutating func holdAfterRestore() {
-    if contents.version < Self.versionOfHistory { contents.holds = [] }
     contents.holds.append(Hold(since: time.now, duration: .days(1)))
   }
 
@@ -63,7 +60,6 @@ extension RetentionModel {
       contents.groups[name]?.grounds = found ?? group.grounds
     }
     for (index, backup) in backups.enumerated() {
-      if isStoreFailing { backups[index].precedesOutage = true }
       backups[index].grounds =
         grounds("the archive's retention") {
           time.mayHavePassed(rules.archiveRetention ?? .zero, since: backup.time.now, granting: $0)
@@ -91,7 +87,6 @@ extension RetentionModel {
 
   /// An old backup may stay, unless it has a record whose deadline for erasure is over.
   func fate(of backup: Backup) -> Fate {
-    guard !backup.isInFormerFolder else { return Fate(grounds: backup.grounds, overdueBy: nil) }
     let deadline = erasureDeadline
     let hasErasedRecord = zip(backup.contents.topics, contents.topics).contains { then, now in
       then.state == .live
@@ -173,21 +168,16 @@ extension RetentionModel {
   private func isInBackup(topic number: Int) -> Bool {
     let topic = contents.topics[number]
     return backups.contains { backup in
-      guard !backup.isInFormerFolder, backup.contents.topics.indices.contains(number) else { return false }
+      guard backup.contents.topics.indices.contains(number) else { return false }
       return zip(backup.contents.topics[number].partitions, topic.partitions).flatMap { zip($0, $1) }.contains {
         $0.isPresent && $0.grounds == nil && $1.goneAt?.trueTime == topic.changedAt.trueTime
       }
     }
   }
 
-  mutating func observe(archiveFolder folder: String) throws(RetentionFinding) {
-    for (index, backup) in backups.enumerated() where backup.folder != folder && !backup.isInFormerFolder {
-      guard backup.precedesOutage, backup.contents.version < Self.versionOfTermOrigins else {
-        throw RetentionFinding("the archive keeps its folder", "\(folder) lacks a backup: \(describe(backup))")
-      }
-      backups[index].isInFormerFolder = true
-      count(.backupInFormerFolder)
-    }
+  func observe(archiveFolder folder: String) throws(RetentionFinding) {
+    guard let backup = backups.first(where: { $0.folder != folder }) else { return }
+    throw RetentionFinding("the archive keeps its folder", "\(folder) lacks a backup: \(describe(backup))")
   }
 
   /// - Parameter isBeyondNewest: whether the newest moment of the archive has an earlier time than this backup.

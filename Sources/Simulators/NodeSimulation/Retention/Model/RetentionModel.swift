@@ -40,7 +40,6 @@ struct RetentionModel {
     /// The subject of each schema, by ID. The subject is nil after a permanent deletion.
     var schemas: [Int: String?] = [:]
     var holds: [Hold] = []
-    var version: Int
   }
 
   /// A moment to which the cluster can go back.
@@ -52,22 +51,15 @@ struct RetentionModel {
     /// The index at which a restore to that moment stops reading.
     var end = UInt64.max
     var grounds: Grounds?
-    /// The store has failed since.
-    var precedesOutage = false
-    var isInFormerFolder = false
   }
 
   /// The number of the topic `log`.
   static let logTopic = 0
-  /// From this cluster version on, the log has the holds and the history of the clocks.
-  static let versionOfHistory = 4
-  /// From this cluster version on, an election does not end the wait of downtime.
-  static let versionOfWaits = 6
   /// The cluster looks for some kinds of work only once an hour.
   static let slack = Duration.hours(2)
 
   var time = Timeline()
-  var contents: Contents
+  var contents = Contents()
   var backups: [Backup] = []
   var rules: ClusterRules {
     didSet { hinderedUntil = time.now }
@@ -86,9 +78,8 @@ struct RetentionModel {
   /// How often each rule has removed something, and each exception was needed.
   var tally: [String: Int] = [:]
 
-  init(rules: ClusterRules, version: Int) {
+  init(rules: ClusterRules) {
     self.rules = rules
-    contents = Contents(version: version)
     createTopic("log", partitions: 1, settings: [:])
   }
 
@@ -129,18 +120,10 @@ struct RetentionModel {
 
   /// Notes what may go as things are now. Call it after time has passed, and after each operation.
   mutating func review() {
-    // Without a history of the clocks, ages may begin anew with each leader, and when the history begins.
-    if !exchange(&time.recordsSteps, with: contents.version >= Self.versionOfHistory),
-      time.recordsSteps || hinderedUntil.leaderChanges < time.now.leaderChanges
-    {
-      hinderedUntil = time.now
-    }
-    time.delaysDowntime = contents.version >= Self.versionOfWaits
     // A hold lasts at least until the clocks show the end that it was given. A step forward does not bring that end
     // closer, unless it undoes a step that the cluster has recorded.
     let mayBeHeld = contents.holds.contains {
-      let longest = $0.duration + time.now.unrecordedSetbacks - $0.since.unrecordedSetbacks
-      return !time.hasSurelyPassed(longest, since: $0.since)
+      !time.hasSurelyPassed($0.duration, since: $0.since)
         || time.leastOfTrueAndWallTime(since: $0.since) < $0.duration
     }
     let isHindered = areDisksShort || isStoreFailing || mayBeHeld

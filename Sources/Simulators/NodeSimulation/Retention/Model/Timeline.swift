@@ -24,10 +24,6 @@ struct Timeline {
     var runningTime = Duration.zero
     /// See ``RetentionException/clocksMovedWhileDown``.
     var falseDowntime = Duration.zero
-    /// See ``RetentionException/clocksMovedBeforeVersion4``.
-    var unrecordedSteps = Duration.zero
-    /// How far the clocks have gone back while the cluster recorded no steps.
-    var unrecordedSetbacks = Duration.zero
     /// How far the clocks of a quorum are ahead.
     var clockError = Duration.zero
     var clockChanges = 0
@@ -45,8 +41,6 @@ struct Timeline {
     var falseDowntime: Duration
     /// The false downtime that was corrected during the wait, and must never count.
     var corrected = Duration.zero
-    /// The cluster's version lets downtime count at the next election.
-    var mayCount: Bool
     var isConfirmed = false
   }
 
@@ -65,12 +59,7 @@ struct Timeline {
   private(set) var now = Point()
   /// When the cluster last started.
   private(set) var startedAt = Point()
-  /// Whether the cluster has a version that records steps of its clocks.
-  var recordsSteps = true
-  /// Whether the cluster has a version in which downtime waits across elections.
-  var delaysDowntime = true
   private var stops: [Stop] = []
-  private var isErrorUnrecorded = false
   private(set) var hasGoneBack = false
   /// When the leader first changed after the clocks had gone back.
   private(set) var electionAfterStepBack: Point?
@@ -121,8 +110,7 @@ struct Timeline {
 
   private mutating func noteStart(after start: Point, falseDowntime: Duration) {
     let downtime = now.trueTime - start.trueTime
-    stops.append(
-      Stop(start: start, end: now, downtime: downtime, falseDowntime: falseDowntime, mayCount: !delaysDowntime))
+    stops.append(Stop(start: start, end: now, downtime: downtime, falseDowntime: falseDowntime))
     startedAt = now
   }
 
@@ -130,7 +118,7 @@ struct Timeline {
   mutating func confirmDate() { for index in stops.indices { stops[index].isConfirmed = true } }
 
   private func mustWait(_ stop: Stop) -> Bool {
-    !stop.mayCount && !stop.isConfirmed && now.runningTime - stop.end.runningTime + Self.tolerance < Self.downtimeWait
+    !stop.isConfirmed && now.runningTime - stop.end.runningTime + Self.tolerance < Self.downtimeWait
   }
 
   /// The clocks go back. The cluster cannot tell which downtime was false, and may keep an earlier one in place of a true one.
@@ -155,18 +143,12 @@ struct Timeline {
 
   /// Returns the step of the clocks.
   private mutating func changeError(to error: Duration) -> Duration {
-    let step = error - exchange(&now.clockError, with: error)
-    let isUnrecorded = !recordsSteps || isErrorUnrecorded
-    if isUnrecorded { now.unrecordedSteps += max(.zero, step) }
-    if !recordsSteps { now.unrecordedSetbacks += max(.zero, .zero - step) }
-    isErrorUnrecorded = isUnrecorded && error < .zero
-    return step
+    error - exchange(&now.clockError, with: error)
   }
 
   private mutating func noteError(since before: Point) {
     guard clockError != before.clockError else { return }
     errors.append((clockError, before, now))
-    hasHiddenError = hasHiddenError || !recordsSteps
   }
 
   private mutating func noteJump(of jump: Duration, step: Duration) {
@@ -191,7 +173,6 @@ struct Timeline {
   /// Whether something that began at `start` may be treated as `age` old.
   func mayHavePassed(_ age: Duration, since start: Point, granting exception: RetentionException? = nil) -> Bool {
     var granted = exception == nil ? .zero : now.falseDowntime - start.falseDowntime
-    if exception == .clocksMovedBeforeVersion4 { granted += now.unrecordedSteps - start.unrecordedSteps }
     for stop in stops where start.precedes(stop.start) {
       if exception != nil { granted -= stop.corrected + (mustWait(stop) ? stop.falseDowntime : .zero) }
       if mustWait(stop), stop.downtime > Self.tolerance { granted -= stop.downtime }
