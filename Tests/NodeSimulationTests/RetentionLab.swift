@@ -112,8 +112,10 @@ final class RetentionLab {
     try run(line: line) { status(of: cluster.leader)?.retention.shared?.hold == hold }
   }
 
-  func ask<Answer>(_ request: (Replica, @escaping (Answer) -> Void) -> Void) throws -> Answer {
-    let server = try #require(try leader().server)
+  /// - Parameter node: nil stands for a leader that knows the hold.
+  func ask<Answer>(at node: Node? = nil, _ request: (Replica, @escaping (Answer) -> Void) -> Void) throws -> Answer {
+    let asked = try node ?? leader()
+    let server = try #require(asked.server)
     var answer: Answer?
     server.process.loop.enter { request(server.replica) { answer = $0 } }
     try run { answer != nil }
