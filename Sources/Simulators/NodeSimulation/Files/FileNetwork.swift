@@ -116,7 +116,7 @@ final class FileNetwork: @unchecked Sendable {  // Nodes call it only on the sch
 
     func exchange(
       _ note: RetentionNote, of cluster: String, with address: String, timeout: Duration
-    ) async throws -> NoteReceipt? {
+    ) async throws -> NoteReceipt {
       try await network.call(address, from: self, timeout: timeout) { $0.exchange(note, of: cluster) }
     }
   }
