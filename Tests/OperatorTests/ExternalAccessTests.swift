@@ -145,22 +145,15 @@ struct EditedReports: MemberClient {
     #expect(file("kafka-addresses.yaml").contains(#"log-1: "192.0.2.1:30012""#))
   }
 
-  @Test func `With one address every pod is advertised at the bootstrap address, and an older server is reported`()
-    async throws
-  {
+  @Test func `With one address every pod is advertised at the bootstrap address`() async throws {
     let external: JSONValue = ["oneAddress": true, "bootstrapHost": "kafka.example.com", "bootstrapPort": 443]
-    let members = EditedReports(servers: InMemoryServers(cluster)) {
-      $0.settings[Planner.oneAddressSetting] = "supported"
-    }
-    try await settle(external, ["replicas": 3], by: OperatorUnderTest(cluster, members: members))
+    try await settle(external, ["replicas": 3])
     for pod in ["log-0", "log-1", "log-2"] {
       #expect(file("kafka-addresses.yaml").contains("\(pod): \"kafka.example.com:443\""))
       #expect(try names(of: pod).contains("DNS:kafka.example.com"))
     }
     #expect(bootstrap == "kafka.example.com:443" && externalPort(of: "log") != nil)
     #expect(cluster.condition("Degraded").status == "False")
-    try await settle(external, ["replicas": 3])
-    #expect(isDegraded("AddressInvalid", "cannot serve spec.kafka.external.oneAddress"))
   }
 
   static let invalid: [(JSONValue, String)] = [
@@ -307,7 +300,7 @@ struct EditedReports: MemberClient {
   }
 
   @Test func `The status follows the public certificate until every server has loaded it`() async throws {
-    func report(_ state: String?) async throws {
+    func report(_ state: String) async throws {
       let members = EditedReports(servers: InMemoryServers(cluster)) {
         $0.settings[Planner.externalCertificateSetting] = state
       }
@@ -336,8 +329,6 @@ struct EditedReports: MemberClient {
     try await report("loaded")
     #expect(isDegraded("ExternalCertificateInvalid", "it expired at"))
     try writeCertificate(for: ["*.example.com"])
-    try await report(nil)
-    #expect(isDegraded("ExternalCertificateInvalid", "use a newer image"))
     try await report("missing")
     #expect(cluster.condition("Ready").status == "False")
     #expect(cluster.condition("Progressing").reason == "ExternalCertificatePending")

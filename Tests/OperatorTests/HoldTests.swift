@@ -25,7 +25,7 @@ import Testing
     return (seconds, OperatorClock { seconds }.text())
   }
 
-  private func report(_ retention: RetentionReport?) async throws {
+  private func report(_ retention: RetentionReport) async throws {
     cluster.serverState.withLock { $0.group?.retention = retention }
     subject.sync()
     try await subject.reconcile()
@@ -61,10 +61,8 @@ import Testing
     #expect(changes == ["hold", "hold"])
   }
 
-  @Test(arguments: [true, false])
-  func `A hold that cannot be set is refused`(isOldRelease: Bool) async throws {
-    if isOldRelease { try await report(nil) }
-    try await annotate(Names.holdUntilAnnotation, isOldRelease ? time(inHours: 1).text : "tomorrow")
+  @Test func `A hold that cannot be set is refused`() async throws {
+    try await annotate(Names.holdUntilAnnotation, "tomorrow")
     #expect(cluster[.progLog, "log"]?.condition("Degraded")?["reason"]?.string == "HoldInvalid" && changes.isEmpty)
   }
 

@@ -56,8 +56,6 @@ final class InMemoryServers: MemberClient {
     var violations: [String] = []
     /// The version that all servers support. A new cluster starts with it.
     var supportedVersion = ClusterVersion.newest.rawValue
-    /// Whether the topic `log` has no records.
-    var isLogEmpty = false
 
     /// The group of `log`, the only log in most tests.
     var group: Group? {
@@ -132,7 +130,7 @@ final class InMemoryServers: MemberClient {
       report.lastIndex = disk.lastIndex
       report.flushedIndex = disk.lastIndex
       report.commitIndex = min(disk.lastIndex, group.acknowledged)
-      report.endOffset = state.isLogEmpty ? 0 : disk.lastIndex
+      report.endOffset = disk.lastIndex
       report.configurationIndex = group.configurationIndex
       report.isConfigurationCommitted = true
       report.leaderName = group.leader
@@ -210,7 +208,7 @@ extension InMemoryServers.Group {
         name: spec.topic, id: "id-\(createdTopics)", partitions: [], retention: spec.retention
       )
       .with(partitions: spec.partitions, cleanup: spec.cleanup(), owner: owner.text)
-      topics[spec.topic]?.config = clusterVersion >= 3 ? [:] : nil
+      topics[spec.topic]?.config = [:]
     case .alter(let name, let count, let retention):
       topics[name] = topics[name]?.with(partitions: count, retention: retention)
     case .setOwner(let name, let owner):
@@ -222,7 +220,7 @@ extension InMemoryServers.Group {
   }
 
   mutating func delete(_ name: String) {
-    if let topic = topics.removeValue(forKey: name), clusterVersion >= 3 { deletedTopics[topic.id] = topic }
+    if let topic = topics.removeValue(forKey: name) { deletedTopics[topic.id] = topic }
   }
 
   mutating func undelete(_ id: String, as name: String) {

@@ -195,11 +195,9 @@ import Testing
     #expect(statuses(in: cluster).isEmpty && cluster[.service, "log-kafka-plain"] == nil)
   }
 
-  @Test func `Servers of an earlier release, and a certificate that is missing, are named`() async throws {
+  @Test func `A certificate that is missing is named`() async throws {
     let lab = UserLab(
       Self.spec([Self.outside.merging(["configuration": ["brokerCertChainAndKey": ["secretName": "public"]]])]))
-    try await lab.settle()
-    #expect(lab.cluster.condition("Degraded").message?.contains("the listener outside waits for log-0") == true)
     report(["outside"], in: lab.cluster)
     try await lab.settle()
     #expect(lab.cluster.condition("Degraded").message?.contains("Secret public: the listener outside names it") == true)

@@ -83,24 +83,6 @@ import Testing
     #expect(data() == before)
   }
 
-  @Test("the log and its users report a version that is too low, and that does not keep it from being raised")
-  func version() async throws {
-    let lab = UserLab(["schemaRegistry": true])
-    lab.user("till")
-    func reasons() -> [String?] {
-      [lab.cluster.condition("Ready").reason, lab.cluster.condition("Degraded").reason, lab.ready("till").reason]
-    }
-    for (supported, remedy) in [(UInt32(4), "upgrade the log's image"), (5, "after spec.versionDelay")] {
-      lab.cluster.serverState.withLock { $0.supportedVersion = supported }
-      try await lab.settle()
-      #expect(reasons().allSatisfy { $0 == "RegistryUnavailable" })
-      #expect(lab.cluster.condition("Degraded").message?.contains(remedy) == true)
-    }
-    lab.apply(["schemaRegistry": true, "versionDelay": "0s"])
-    try await lab.settle()
-    #expect(reasons() == ["Serving", "AsExpected", "Serving"])
-  }
-
   @Test("the registry counts as absent until the pods have its port")
   func restart() async throws {
     let lab = UserLab()

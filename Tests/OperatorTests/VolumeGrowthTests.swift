@@ -68,7 +68,6 @@ import Testing
   @Test("all claims grow in one pass, also without a leader and during a roll", arguments: [true, false])
   func grows(hasLeader: Bool) async throws {
     var lab = try await NodeLab(["readers": 1, "storage": ["growTo": "5Gi"]])
-    #expect(lab.degraded.contains("do not report their free space"))
     lab.cluster.edit(.progLog, "log") { $0["spec"]?["image"] = "logd:2" }
     report(free: 200, hasLeader: hasLeader, in: &lab)
     try await lab.pass(times: 1)

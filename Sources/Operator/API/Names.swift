@@ -88,7 +88,7 @@ enum Names {
   static let serviceAccountAnnotation = "proglog.io/service-account"
   /// On a pod: see `FileRefresh`.
   static let refreshAnnotation = "proglog.io/refresh"
-  /// On the ConfigMap: the `SettingsVersion` of its logd.yaml.
+  /// On the ConfigMap: the version of the settings in its logd.yaml; see `ConfigurationFile`.
   static let settingsVersionAnnotation = "proglog.io/settings-version"
   /// On Secrets and claims: the fingerprint of the labels and annotations that the spec gives to every object.
   static let commonMetadataAnnotation = "proglog.io/common-metadata"

@@ -36,9 +36,6 @@ extension TopicSpec {
     }
   }
 
-  /// Whether records get the leader's time, which only servers of cluster version 3 can do.
-  var needsAppendTime: Bool { config[TopicConfig.Name.timestampType] == "LogAppendTime" }
-
   /// The names in `spec.config` that the topic's servers do not apply, in order.
   func configWithoutEffect(on topic: TopicDescription) -> [String] {
     guard topic.config == nil else { return configWithoutEffect }

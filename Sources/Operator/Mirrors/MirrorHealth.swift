@@ -11,7 +11,6 @@ struct MirrorHealth: Error, Hashable {
     case invalidSpec = "InvalidSpec"
     case logMissing = "LogMissing"
     case logUnavailable = "LogUnavailable"
-    case clusterVersionTooLow = "ClusterVersionTooLow"
     case secretMissing = "SecretMissing"
     case notOwned = "NotOwned"
     case refused = "Refused"

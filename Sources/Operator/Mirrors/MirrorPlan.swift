@@ -1,17 +1,11 @@
 import KubernetesClient
 import ProgLogClient
 
-import struct LogFormat.ClusterVersion
-import struct ReplicatedState.Feature
-
 /// The objects to write for a ProgLogMirror, and the mirror's health. Computing it has no side effects.
 struct MirrorPlan {
   /// To be applied in this order; none when all is as the spec asks.
   private(set) var writes: [DesiredObject] = []
   private(set) var health = MirrorHealth(.starting, "the copier is being started")
-
-  /// The first version of a cluster that has mirrors.
-  static let clusterVersion = Feature.mirrors.version.rawValue
 
   /// - Parameter credentials: from ``CopierCredentials``, for keys are random.
   init(_ seen: MirrorObservation, _ log: Situation, credentials: Result<AdminCredentials?, CertificateIssuerError>) {
@@ -41,10 +35,6 @@ struct MirrorPlan {
   ) throws(MirrorHealth) -> (secret: DesiredObject?, deployment: DesiredObject) {
     let spec: MirrorSpec
     do { spec = try MirrorSpec(of: seen.resource) } catch { throw MirrorHealth(.invalidSpec, "\(error)") }
-    if let version = log.cluster.leader?.clusterVersion, version < clusterVersion {
-      throw MirrorHealth(
-        .clusterVersionTooLow, "the log has cluster version \(version), and mirrors need \(clusterVersion)")
-    }
     if log.cluster.leader == nil, seen.deployment == nil {
       throw MirrorHealth(.logUnavailable, "the log \(log.leaderAbsence)")
     }

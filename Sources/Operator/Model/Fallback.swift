@@ -58,6 +58,9 @@ extension JSONValue {
 
 /// The servers' configuration file, and the version of the settings in it.
 struct ConfigurationFile: Sendable, Hashable, Codable {
+  /// Without this mark, the operator of 0.6.0 gives the settings of 0.1.0 to an image whose tag names no release.
+  static let currentVersion = "2"
+
   var text: String
   var version: String?
 }

@@ -22,7 +22,7 @@ extension ObjectBuilder {
       files[CertificateValidity.file] = header + inputs.validity.text
     }
     var annotations: [String: String] = [:]
-    annotations[Names.settingsVersionAnnotation] = inForce.map(\.version) ?? "\(inputs.settingsVersion.rawValue)"
+    annotations[Names.settingsVersionAnnotation] = inForce.map(\.version) ?? ConfigurationFile.currentVersion
     annotations[Names.fallbackAnnotation] = inputs.rollout?.fallback.canonicalJSON
     return object(
       .configMap, Names.configMap(name), .configuration, annotations: annotations,
@@ -72,12 +72,9 @@ extension ObjectBuilder {
       // The operator decides who is a member, and not whoever reaches the gossip port; a restart changes no voter
       // (arcadedb#5275).
       ("membership", "managed"),
-    ] + addressSettings + securitySettings + [("log-level", spec.logLevel.rawValue), ("log-format", "json")]
+      ("client-addresses-file", Self.path(Names.addressesFile)),
+    ] + securitySettings + [("log-level", spec.logLevel.rawValue), ("log-format", "json")]
       + logSettings
-  }
-
-  private var addressSettings: [(key: String, value: String)] {
-    inputs.settingsVersion < .second ? [] : [("client-addresses-file", Self.path(Names.addressesFile))]
   }
 
   private var securitySettings: [(key: String, value: String)] {
@@ -101,7 +98,7 @@ extension ObjectBuilder {
     ]
     let given = sizes.compactMap { key, bytes in bytes.map { (key, "\($0)") } }
     // The one text of the spec that gets here: quoted, so that it can be no further line.
-    // Left out where it is the default: servers of a release before it would not start.
+    // Left out where it is the default: a new line would restart the servers.
     let values = spec.httpValues == .base64 ? [] : [("http-values", "text")]
     return given + values + (spec.log.retentionAge.map { [("retention-age", $0.quotedForYAML)] } ?? [])
   }

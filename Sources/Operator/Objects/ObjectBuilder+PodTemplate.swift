@@ -160,7 +160,7 @@ extension ObjectBuilder {
       Self.variable("LOGD_ADVERTISE_GOSSIP_ADDR", "[$(\(Names.podAddressVariable))]:\(Port.gossip.number)"),
     ]
     if inputs.tlsMode != .disabled { variables += Self.certificateVariables }
-    // By the names that servers of earlier releases ignore: `spec.image` may be one.
+    // Servers ignore variables with this prefix that they do not know, so `spec.image` may be older.
     variables.append(Self.variable("PROGLOG_LIMITS_FILE", "\(Names.configurationDirectory)/\(Names.limitsFile)"))
     variables += kafkaVariables + archiveVariables + registryVariables
     if let deadline = spec.log.eraseWithin { variables.append(Self.variable("PROGLOG_ERASE_WITHIN", deadline)) }

@@ -58,8 +58,6 @@ extension ObjectBuilder {
     var capabilities = Capabilities()
     /// The TLS mode that the servers run with, which may lag behind the spec.
     var tlsMode = ProgLogSpec.TLS.Mode.disabled
-    /// The version of the settings that the servers understand.
-    var settingsVersion = SettingsVersion.current
     /// Pods that are there or are to be: while the cluster shrinks, more than the spec asks for.
     var ordinals = 0..<1
     /// The only pods whose Services may have an outside address; nil: all may.

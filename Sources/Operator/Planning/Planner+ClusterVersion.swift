@@ -4,7 +4,7 @@ import ProgLogClient
 /// A newer version of the cluster that all its servers support.
 ///
 /// After it was raised, servers that do not support it cannot come back. So the operator waits for `spec.versionDelay`, in which the image can be
-/// set back as well. Where there is no record yet, there is nothing to go back to.
+/// set back as well.
 struct VersionRise {
   var present: UInt32
   var next: UInt32
@@ -28,9 +28,7 @@ struct VersionRise {
     let recorded = observation.status.clusterVersion
     let isSame = recorded?.next == Int64(next)
     since = isSame ? recorded?.nextSince?.seconds : nil
-    // The offsets are those of the topic `log`, and say nothing of the other topics that later versions have.
-    let isEmpty = present == 1 && leader.endOffset == 0 && leader.logEndOffset == 0
-    due = (since ?? observation.time) + (isEmpty ? 0 : situation.spec.versionDelay)
+    due = (since ?? observation.time) + situation.spec.versionDelay
   }
 }
 

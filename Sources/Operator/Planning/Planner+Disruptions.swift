@@ -12,10 +12,11 @@ extension Planner {
     let repairs = canRepair || isOpening ? repairs(situation) + remounts(situation) : []
     let rolls = isTemplateSettled || isOpening ? rolls(situation) : []
     let replacement = isTemplateSettled ? replacement(situation) : []
+    let newMembers = situation.oldLog == nil ? memberReplacements(situation) : []
     let goingOrComing = goingOrComing(situation)
     var blocker: String?
     var result: [Step] = []
-    for step in leadership(situation) + memberReplacements(situation) + repairs + membership + replacement {
+    for step in leadership(situation) + newMembers + repairs + membership + replacement {
       let needsClaim = [.memberReplaced, .claimDeleted].contains(step.reason) && situation.isClaimTemplateBehind
       var step = heldBack(step, by: needsClaim ? "the claim template must match the other claims first" : nil)
       step = heldBack(step, by: settlingServer(disturbedBy: step, situation))

@@ -22,7 +22,7 @@ struct OwnCertificate {
 }
 
 extension Planner {
-  /// Among the settings that a server reports: `loaded` or `missing`. Releases without the feature do not have it.
+  /// Among the settings that a server reports: `loaded` or `missing`. A pod from before the field has neither.
   static let externalCertificateSetting = "kafka-external-certificate"
   /// Issuers renew a certificate with a third of its life left. With this share left, that has evidently failed.
   private static let overdueShareOfLife = 0.1
@@ -74,24 +74,11 @@ extension Planner {
   }
 
   private func loading(_ secret: ObjectReference, by pod: KubernetesObject, _ situation: Situation) -> Step? {
-    guard let report = situation.cluster.reports[pod.name] else { return nil }
-    switch report.settings[Self.externalCertificateSetting] {
-    case "loaded": return nil
-    case .some:
-      return pending(
-        .externalCertificatePending, situation.reference(pod: pod.name),
-        because: "it has not loaded \(secret) yet; if that takes more than two minutes, its log says why")
-    case nil:
-      // A pod that does not mount the Secret yet is going to be restarted, and the plan says so.
-      let mounted = (pod.spec["volumes"]?.array ?? []).map { $0["name"] }
-      guard situation.builder.externalCertificateVolumes.allSatisfy({ mounted.contains($0["name"]) }) else {
-        return nil
-      }
-      return refuse(
-        .externalCertificateInvalid, situation.reference(pod: pod.name),
-        because: "its release of logd ignores spec.kafka.external.certificateSecret and presents its own certificate; "
-          + "use a newer image")
-    }
+    guard let state = situation.cluster.reports[pod.name]?.settings[Self.externalCertificateSetting], state != "loaded"
+    else { return nil }
+    return pending(
+      .externalCertificatePending, situation.reference(pod: pod.name),
+      because: "it has not loaded \(secret) yet; if that takes more than two minutes, its log says why")
   }
 }
 

@@ -19,9 +19,6 @@ extension Planner {
       wanted > situation.observation.time, wanted != resumed, wanted != last?.until, wanted > inForce?.until ?? 0
     {
       let because = "the annotation \(Names.holdUntilAnnotation) asks for a hold"
-      guard leader.retention != nil else {
-        return [refuse(.holdInvalid, progLog(situation), because: "\(because), and the release of \(pod) has none")]
-      }
       return [administer(.setHold(until: wanted, at: pod), pod, .holdChanged, because: because)]
     }
     guard let resumed, resumed == inForce?.until else { return [] }

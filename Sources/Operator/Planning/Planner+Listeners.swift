@@ -23,18 +23,11 @@ extension Planner {
   func listeners(_ situation: Situation) -> [Step] {
     guard !situation.spec.isHibernated else { return [] }
     return situation.spec.kafka.listeners.compactMap { listener in
-      func pods(whose key: String, is value: String?) -> String? {
+      func pods(whose key: String, is value: String) -> String? {
         let names = situation.observation.pods.filter(listener.isIn).map(\.name).filter { pod in
           situation.cluster.reports[pod].map { $0.settings[key] == value } ?? false
         }
         return names.isEmpty ? nil : names.sorted().joined(separator: ", ")
-      }
-      if let old = pods(whose: ListenerReports.key(of: listener.name), is: nil) {
-        return refuse(
-          .addressInvalid, progLog(situation),
-          because:
-            "the listener \(listener.name) waits for \(old), whose release of logd ignores spec.kafka.listeners; "
-            + "use a newer image, or remove the listener")
       }
       if let step = address(of: listener, situation) { return step }
       guard let certificate = situation.ownCertificate(of: listener) else { return nil }

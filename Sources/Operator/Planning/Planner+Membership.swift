@@ -175,6 +175,8 @@ extension Planner {
   /// others have all that was acknowledged, and it comes back on a new volume. One after the other, those that are down first, who
   /// leads last.
   private func losingVolume(_ situation: Situation) -> [Step] {
+    // Only a restart would bring the server back.
+    guard situation.oldLog == nil else { return [] }
     let cluster = situation.cluster
     func isLeader(_ member: ClusterMember) -> Bool { member.identity == cluster.leader?.identity }
     let leaving = cluster.members.compactMap { member -> (rank: Int, member: ClusterMember)? in

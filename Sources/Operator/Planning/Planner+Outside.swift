@@ -3,12 +3,9 @@ import KubernetesClient
 import ProgLogClient
 
 extension Planner {
-  /// A server reports this setting if it can pass Kafka's connections on to the leader.
-  static let oneAddressSetting = "kafka-one-address"
-
   /// Obstacles for clients outside the cluster, beyond Services without an address.
   func outside(_ situation: Situation) -> [Step] {
-    let addresses = situation.spec.externalKafka.hasOneAddress ? oneAddress(situation) : brokerAddresses(situation)
+    let addresses = situation.spec.externalKafka.hasOneAddress ? [] : brokerAddresses(situation)
     return addresses + nodePorts(situation) + routes(situation) + externalCertificate(situation) + listeners(situation)
   }
 
@@ -43,18 +40,6 @@ extension Planner {
       address.flatMap { wrongNodePort($0, port, in: field, situation) }
     }
     return Array(wrong.prefix(1))
-  }
-
-  /// The load balancer may pick any server.
-  private func oneAddress(_ situation: Situation) -> [Step] {
-    let old = situation.cluster.reports.filter { $0.value.settings[Self.oneAddressSetting] == nil }.keys.sorted()
-    guard !old.isEmpty else { return [] }
-    return [
-      refuse(
-        .addressInvalid, progLog(situation),
-        because: "the release of logd in \(old.joined(separator: ", ")) cannot serve spec.kafka.external.oneAddress; "
-          + "use a newer image, or remove the field")
-    ]
   }
 
   /// Any server may become the leader, and clients must then reach that one.

@@ -240,13 +240,13 @@ extension Step.Reason {
     .volumeTrial, .storageUnavailable, .archiveFailing, .zoneUnavailable, .configurationPending,
     .invalidSpec, .tryingChange, .certificateExpiring,
     .localBytesTooLarge, .quorumColocated, .replacementRefused, .issuerUnavailable, .certificatePending,
-    .registryUnavailable, .restartBlocked, .changeTakenBack, .exposedWithoutConsent, .restoreSkipped,
+    .upgradeBlocked, .restartBlocked, .changeTakenBack, .exposedWithoutConsent, .restoreSkipped,
   ]
 
   /// Those of them that keep a part of the spec from being applied, until a person acts.
   static let unapplied: Set<Step.Reason> = [
     .restartBlocked, .changeTakenBack, .storageImmutable, .storageUnavailable, .serviceImmutable, .invalidSpec,
-    .tlsModeImmutable, .restoreSkipped,
+    .tlsModeImmutable, .restoreSkipped, .upgradeBlocked,
   ]
 }
 

@@ -167,12 +167,6 @@ extension Planner {
         .storageImmutable, ObjectReference(type: .persistentVolumeClaim, name: claim.name),
         because: "spec.storage.growTo is set but \(Self.fixedClass)")
     }
-    if situation.cluster.leader != nil, situation.cluster.reports.values.allSatisfy({ $0.disk == nil }) {
-      return refuse(
-        .volumeNotGrowing, progLog(situation),
-        because:
-          "spec.storage.growTo is set but the servers do not report their free space: use an image of 0.5.0 or later")
-    }
     guard situation.volumeSizes.growth == .atLimit else { return nil }
     return refuse(
       .volumeAtLimit, progLog(situation),

@@ -20,7 +20,8 @@ extension Planner {
   /// The template whose rollout has yet to begin; nil: there is none, or no server runs that would be restarted for it.
   private func templateChange(_ situation: Situation) -> TemplateChange? {
     guard let statefulSet = situation.statefulSet, !statefulSet.isBeingDeleted, !situation.observation.pods.isEmpty,
-      !situation.spec.isHibernated, !situation.isSpecGuessed, situation.currentReplicas ?? 0 > 0,
+      !situation.spec.isHibernated, !situation.isSpecGuessed, situation.oldLog == nil,
+      situation.currentReplicas ?? 0 > 0,
       let template = (situation.rollout?.wanted ?? situation.builder.wantedTemplate).applied
     else { return nil }
     let begun = [Names.appliedAnnotation, Names.rolloutAnnotation].map { statefulSet.annotations[$0] }

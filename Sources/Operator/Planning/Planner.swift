@@ -41,7 +41,6 @@ struct Planner: Sendable {
     steps += addresses(situation)
     steps += outside(situation)
     steps += modes(situation) + localBytes(situation) + accessSource(situation) + waitingForTurn(situation)
-    steps += registry(situation)
     steps += clusterVersion(situation, beside: steps)
     steps += leaderZone(situation, beside: steps)
     steps += filesInUse(contents, beside: steps)
@@ -51,6 +50,7 @@ struct Planner: Sendable {
   /// Volumes, the StatefulSet, members and restarts: all that can cost a log its records.
   /// - Parameter desired: the StatefulSet as it should be, if the caller has built it already.
   func servers(_ situation: Situation, desired: DesiredObject? = nil) -> [Step] {
+    if let log = situation.oldLog { return servers(of: log, situation) }
     var steps = earlierVolumes(situation) + volumeTrial(situation) + claimsWithoutClass(situation) + claims(situation)
     steps += statefulSet(situation, desired: desired).map { heldBackByEarlierVolumes($0, situation) }
     let unsettled = steps.filter { $0.object.type == .statefulSet }
@@ -126,7 +126,6 @@ struct Planner: Sendable {
     builder.inputs.capabilities = observation.capabilities
     builder.inputs.tlsMode = Self.tlsMode(builder.spec, observation)
     let exposure = builder.limitExposure(observation)
-    builder.inputs.settingsVersion = Self.settingsVersion(builder.spec, observation)
     builder.inputs.pendingListeners = Self.pendingListeners(spec, observation)
     builder.inputs.advertised = Self.advertisedAddresses(spec, observation)
     let present = observation.statefulSet?.spec["replicas"]?.integer.map(Int.init) ?? 0
@@ -155,7 +154,10 @@ struct Planner: Sendable {
     builder.inputs.hasCertificateKind = observation.certificateSupport?.type != nil
     for ordinal in builder.inputs.ordinals { builder.inputs.zones[draft.podName(ordinal)] = draft.zone(ordinal) }
     builder.inputs.isInTurn = observation.turn == .granted
-    if isGuess || observation.turn != .none && observation.turn != .granted {
+    let oldLog = try OldLog(draft)
+    // The copiers of mirrors have the servers' image, and so does a StatefulSet that is created again.
+    if let image = oldLog?.image { builder.spec.image = image }
+    if isGuess || oldLog != nil || observation.turn != .none && observation.turn != .granted {
       builder.inputs.isTemplateKept = true
       builder.inputs.settingsInForce = Self.settingsInForce(builder.name, observation)
     }
@@ -188,7 +190,8 @@ struct Planner: Sendable {
       builder.inputs.disruptionsAllowed = 0
     }
     return Situation(
-      builder: builder, observation: observation, cluster: cluster, accessFault: access.fault, exposure: exposure)
+      builder: builder, observation: observation, cluster: cluster, accessFault: access.fault, exposure: exposure,
+      oldLog: oldLog)
   }
 
   static func settingsInForce(_ name: String, _ observation: Observation) -> ConfigurationFile? {

@@ -232,7 +232,7 @@ extension Situation {
   }
 
   /// The newest that a leader has reported.
-  fileprivate var clusterVersion: Int64? {
+  var clusterVersion: Int64? {
     cluster.leader.map { Int64($0.clusterVersion) } ?? observation.status.clusterVersion?.present
   }
 

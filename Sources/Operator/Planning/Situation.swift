@@ -10,6 +10,7 @@ struct Situation {
   var accessFault: AccessFault?
   /// Nil if the servers have TLS.
   var exposure: Exposure?
+  var oldLog: OldLog?
   /// A sentence about each invalid part of the spec. The resource in `observation` has their last valid values.
   var specFaults: [String] = []
   /// Whether such a value is unknown, and left out.

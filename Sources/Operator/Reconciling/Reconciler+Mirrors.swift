@@ -51,9 +51,7 @@ extension Reconciler {
     seen.deployment = try await api.get(.deployment, identity.key(CopierObjects.deploymentName(name)))
     let selector = "\(Names.mirrorLabel)=\(name)"
     seen.pods = try await api.list(.pod, namespace: identity.namespace, labelSelector: selector).items
-    guard let mirrorClient, let pod = log.cluster.leaderPod,
-      log.cluster.leader?.clusterVersion ?? 0 >= MirrorPlan.clusterVersion,
-      let leader = try? observer.endpoint(ofPod: pod, log)
+    guard let mirrorClient, let pod = log.cluster.leaderPod, let leader = try? observer.endpoint(ofPod: pod, log)
     else { return }
     seen.answer = await mirrorClient.describe(mirror: name, at: leader)
   }

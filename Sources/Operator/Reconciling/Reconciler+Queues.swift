@@ -47,7 +47,7 @@ extension Reconciler {
   private func observeQueues(
     _ situation: Situation, _ client: any QueueClient
   ) async throws(TeamRefusal) -> (input: QueuePlan.Input, leader: MemberEndpoint) {
-    let (pod, clusterID) = try situation.leader(serving: "queues", from: QueuePlan.clusterVersion)
+    let (pod, clusterID) = try situation.leader()
     let observation = situation.observation
     let resources = observation.ofTeams(.progLogQueue)
     do throws(MemberError) {

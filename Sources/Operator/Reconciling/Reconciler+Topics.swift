@@ -2,9 +2,6 @@ import KubernetesClient
 import Logging
 import ProgLogClient
 
-import struct LogFormat.ClusterVersion
-import struct ReplicatedState.Feature
-
 /// Carries out a `TopicPlan`.
 extension Reconciler {
   /// - Returns: when to look again, though nothing changes; nil: there is no need.
@@ -56,10 +53,9 @@ extension Reconciler {
   private func topics(_ situation: Situation, _ state: LogState) async -> Listing {
     func unknown(_ why: String) -> Listing { (.unknown(TeamRefusal(.logNotReady, why)), [], nil) }
     let (pod, clusterID): (String, String)
-    do throws(TeamRefusal) { (pod, clusterID) = try situation.leader(serving: "topics", from: 2) } catch {
+    do throws(TeamRefusal) { (pod, clusterID) = try situation.leader() } catch {
       return unknown(error.message)
     }
-    let version = situation.cluster.leader?.clusterVersion ?? 0
     do throws(MemberError) {
       let leader = try observer.endpoint(ofPod: pod, situation)
       let topics = try await observer.members.topics(at: leader)
@@ -68,9 +64,7 @@ extension Reconciler {
         !situation.observation.ofTeams(.progLogTopic).isEmpty || !state.pendingDeletions[.topic, default: []].isEmpty
         || !state.seenDeletedTopics.isEmpty || TopicPlan.hasUncheckedMarks(log, clusterID: clusterID)
       // In this order, a topic that is deleted meanwhile is in one of the lists at least.
-      let deleted =
-        isConcerned && version >= Feature.undelete.version.rawValue
-        ? try await observer.members.deletedTopics(at: leader) : []
+      let deleted = isConcerned ? try await observer.members.deletedTopics(at: leader) : []
       return (.known(topics, clusterID: clusterID), deleted, leader)
     } catch { return unknown("the log's leader does not answer: \(error)") }
   }

@@ -3,9 +3,6 @@ import KafkaProtocol
 import KubernetesClient
 import ProgLogClient
 
-import struct LogFormat.ClusterVersion
-import struct ReplicatedState.Feature
-
 /// A queue as the log's leader lists it.
 struct ObservedQueue: Sendable, Hashable {
   var name: String
@@ -22,11 +19,6 @@ struct ObservedQueue: Sendable, Hashable {
 
 /// The changes to make to a log's queues, and the verdict for each ProgLogQueue that names the log. It depends only on the observed state.
 struct QueuePlan {
-  /// The first version with queues.
-  static let clusterVersion = Feature.queues.version.rawValue
-  /// Release 0.3.0 refuses these names, even to reset them.
-  private static let laterSettings: Set<GroupSetting> = [.maximumRecords, .timeHeader, .paused]
-
   /// Nil returns a setting to its default.
   typealias Edits = [GroupSetting: String?]
 
@@ -121,8 +113,7 @@ struct QueuePlan {
       if let change = provisionOfDeadLetterTopic(for: spec) { return making(change) }
       try checkDeadLetterTopic(of: spec)
       // A group can have settings before it is a queue, and the list does not show those.
-      let named = GroupSetting.allCases.filter { wanted[$0] != nil || !Self.laterSettings.contains($0) }
-      return making(.start(spec.queue, topics: spec.topics, edits(of: named)))
+      return making(.start(spec.queue, topics: spec.topics, edits(of: GroupSetting.allCases)))
     }
     try checkOwner(of: queue, for: spec, resource.key)
     // A queue of release 0.3.0 keeps its limit, and a pause by hand lasts, unless the spec says otherwise.

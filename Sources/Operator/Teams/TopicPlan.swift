@@ -182,12 +182,6 @@ struct TopicPlan {
     if isPaused ? marked?.resource != owner.resource : marked != owner { return making(.setOwner(spec.topic, owner)) }
     if let change = change(of: topic, for: spec) { return making(change) }
     try checkPartitions(of: topic, for: spec, otherwise: "; the rest of the spec is in force")
-    if spec.needsAppendTime, topic.config == nil {
-      throw TeamRefusal(
-        .serversTooOld,
-        "LogAppendTime needs servers of this release and cluster version 3: upgrade the log; the rest of the spec is in force"
-      )
-    }
     return .served(
       topic, configWithoutEffect: spec.configWithoutEffect(on: topic),
       configOutsideSpec: spec.configOutsideSpec(of: topic))

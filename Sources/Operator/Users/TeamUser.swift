@@ -143,7 +143,6 @@ struct TeamRefusal: Error, Hashable {
     case queueOwned = "QueueOwned"
     case queueDeleted = "QueueDeleted"
     case awaitingMirror = "AwaitingMirror"
-    case serversTooOld = "ServersTooOld"
     case refused = "Refused"
     case reserved = "Reserved"
   }

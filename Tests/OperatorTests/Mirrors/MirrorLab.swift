@@ -1,5 +1,4 @@
 import KubernetesClient
-import LogFormat
 import Synchronization
 import Testing
 
@@ -14,9 +13,8 @@ final class MirrorLab: MirrorClient {
     "log": ["name": "log"], "source": ["bootstrapServers": ["a:9092", "b:9092"], "secret": "kafka"], "topics": "shop.*",
   ]
 
-  init(log: JSONValue = [:], version: UInt32 = ClusterVersion.newest.rawValue) async throws {
-    cluster.serverState.withLock { $0.supportedVersion = version }
-    cluster.apply(spec: log.merging(["versionDelay": "0s"]))
+  init(log: JSONValue = [:]) async throws {
+    cluster.apply(spec: log)
     #expect(try await OperatorUnderTest(cluster).settle())
     setProperties("sasl.password=sesame")
     cluster.edit(.progLogMirror, "shop") { $0["spec"] = Self.spec }

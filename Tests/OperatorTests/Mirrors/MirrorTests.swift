@@ -144,12 +144,8 @@ import Testing
     #expect(lab.reason == reason && lab.cluster.all(.deployment).isEmpty)
   }
 
-  @Test("nor below cluster version 3, in another namespace, or over somebody else's Deployment")
+  @Test("nor in another namespace, or over somebody else's Deployment")
   func outOfReach() async throws {
-    let old = try await MirrorLab(version: 2)
-    try await old.pass()
-    #expect(old.reason == "ClusterVersionTooLow" && old.cluster.all(.deployment).isEmpty)
-
     let lab = try await MirrorLab()
     lab.cluster.edit(.deployment, "shop-mirror") { $0["spec"] = ["replicas": 2] }
     lab.cluster.edit(.progLogMirror, "far", in: "team") {

@@ -79,12 +79,8 @@ import Testing
     #expect(queues.changeCount == 2)
   }
 
-  @Test("the status names an old cluster, a refusal, a queue that was deleted by hand, and a missing log")
+  @Test("the status names a refusal, a queue that was deleted by hand, and a missing log")
   func obstacles() async throws {
-    cluster.serverState.withLock { $0.supportedVersion = 3 }
-    #expect(try await subject.settle())
-    #expect(ready("message").hasPrefix("queues need version 4") && queues.changeCount == 0)
-    cluster.serverState.withLock { $0.supportedVersion = 4 }
     queues.state.withLock { $0.refused = "start" }
     #expect(try await subject.settle())
     #expect(ready("reason") == "Refused" && ready("message") == "the servers refuse")

@@ -319,16 +319,6 @@ import Yams
     #expect(ready("groups", "message").contains("group 'pay.*'") && ready("ids") == "NotGranted")
   }
 
-  @Test("while servers of an earlier release run, users say what is not in force")
-  func olderServers() async throws {
-    cluster.serverState.withLock { $0.settings = [:] }
-    makeUser("till", [["topics": ["shop.*"], "groups": ["shop.till"]]])
-    makeUser("reader", [["topics": ["shop.orders"]]])
-    try await settle()
-    #expect(ready("till") == "ServersTooOld" && ready("reader") == "Serving")
-    #expect(ready("reader", "message").contains("accept certificates of deleted users"))
-  }
-
   // MARK: Subjects
 
   private static let subjectGrants: JSONValue = [

@@ -96,21 +96,6 @@ import Testing
     #expect(cluster.condition("Degraded").status == "False")
   }
 
-  @Test("a cluster with topics waits for its next version, also if the topic `log` is empty")
-  func versionDelayWithTopics() async throws {
-    cluster.serverState.withLock { $0.supportedVersion = 2 }
-    make(.progLogTopic, "orders", ["topic": "shop.orders"])
-    #expect(try await subject.settle())
-    apply(["versionDelay": "3h"])
-    cluster.serverState.withLock { ($0.supportedVersion, $0.isLogEmpty) = (3, true) }
-    for _ in 0..<2 {
-      subject.sync()
-      try await subject.reconcile()
-    }
-    let version = cluster[.progLog, "log"]?.status["clusterVersion"]
-    #expect(version?["present"] == 2 && version?["next"] == 3 && version?["nextDue"] != version?["nextSince"])
-  }
-
   @Test("no pod restores once the log has begun")
   func lateRestore() async throws {
     #expect(try await subject.settle())
@@ -244,36 +229,30 @@ import Testing
     #expect(pair.anchor(among: trusted) != nil)
   }
 
-  @Test(
-    "the cluster's version is raised after the delay, at once where there are no records, and never before all support it"
-  )
+  @Test("the cluster's version is raised after the delay, and never before all support it")
   func version() async throws {
-    cluster.serverState.withLock { $0.supportedVersion = 1 }
+    cluster.serverState.withLock { $0.supportedVersion = 6 }
     #expect(try await subject.settle())
-    #expect(subject.servers.group?.clusterVersion == 1)
-    make(.progLogTopic, "orders", ["topic": "shop.orders"])
-    try await subject.settle()
-    #expect(ready(.progLogTopic, "orders") == "LogNotReady")
+    #expect(subject.servers.group?.clusterVersion == 6)
 
     apply(["versionDelay": "3h"])
-    cluster.serverState.withLock { $0.supportedVersion = 2 }
+    cluster.serverState.withLock { $0.supportedVersion = 7 }
     subject.sync()
     try await subject.reconcile()
     let version = cluster[.progLog, "log"]?.status["clusterVersion"]
-    #expect(version?["present"] == 1 && version?["next"] == 2)
+    #expect(version?["present"] == 6 && version?["next"] == 7)
     let (since, due) = (version?["nextSince"]?.string ?? "", version?["nextDue"]?.string ?? "")
     #expect((OperatorClock.seconds(of: due) ?? 0) - (OperatorClock.seconds(of: since) ?? 0) == 3 * 3600)
     cluster.time.withLock { $0 += 3 * 3600 - 1 }
     subject.sync()
     try await subject.reconcile()
-    #expect(subject.servers.group?.clusterVersion == 1)
+    #expect(subject.servers.group?.clusterVersion == 6)
     cluster.time.withLock { $0 += 1 }
     subject.sync()
     try await subject.reconcile()
-    #expect(subject.servers.group?.clusterVersion == 2)
+    #expect(subject.servers.group?.clusterVersion == 7)
     #expect(try await subject.settle())
-    #expect(ready(.progLogTopic, "orders") == "Serving")
-    #expect(cluster[.progLog, "log"]?.status["clusterVersion"] == ["present": 2])
+    #expect(cluster[.progLog, "log"]?.status["clusterVersion"] == ["present": 7])
   }
 
   @Test("a topic outlives its resource by ten minutes if it is to go with it, and for good if not")

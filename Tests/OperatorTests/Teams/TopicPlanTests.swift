@@ -97,7 +97,6 @@ import Testing
         "change topic 'shop.orders': its retention"
       ),
       (["adopt": true], topic("shop.orders", partitions: 2, retention: age), "FewerPartitions"),
-      (["config": ["message.timestamp.type": "LogAppendTime"]], topic("shop.orders", owner: mine), "ServersTooOld"),
       ([:], topic("shop.orders"), "TopicExists"),
       (["adopt": true], topic("shop.orders"), "change topic 'shop.orders': its owner"),
       (["adopt": true], topic("shop.orders", owner: "terraform"), "TopicOwned"),

@@ -28,7 +28,7 @@ extension TraceWorld {
   /// The log's ConfigMap, as far as it remembers the fallback. `CrashTests` interrupts its writes.
   var configMap: KubernetesObject? {
     fallback.map { text in
-      let version = JSONValue.string("\(SettingsVersion.current.rawValue)")
+      let version = JSONValue.string(ConfigurationFile.currentVersion)
       let annotations: JSONValue = [Names.fallbackAnnotation: .string(text), Names.settingsVersionAnnotation: version]
       return KubernetesObject(["metadata": ["annotations": annotations]])
     }

@@ -10,7 +10,7 @@ extension TraceOperator {
   mutating func serveQueues(_ situation: Situation, _ world: inout TraceWorld, _ faults: TraceFaults?) -> Bool {
     guard let queues = world.queues else { return false }
     let log = TraceTeams.log(situation.observation.resource)
-    guard !log.isPaused, let leader = try? situation.leader(serving: "queues", from: QueuePlan.clusterVersion) else {
+    guard !log.isPaused, let leader = try? situation.leader() else {
       withdrawDeletions(of: .queue, &world, faults)
       return false
     }

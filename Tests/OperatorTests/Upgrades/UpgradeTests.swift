@@ -6,27 +6,43 @@ import Testing
 
 /// Today's operator takes over what released ones made: nothing restarts that docs/reference/versions.md does not announce.
 @Suite struct UpgradeTests {
-  static let ofFirstRelease =
-    ["plain", "tuned", "pinned"].map { ReleasedLog(release: "0.1.0", name: $0) }
+  static let logs =
+    ["0.1.0", "0.4.0"].flatMap { release in
+      ["plain", "tuned", "pinned"].map { ReleasedLog(release: release, name: $0) }
+    }
     + [ReleasedLog(release: "0.1.0", name: "pinned", image: "proglog/logd@sha256:0123456789abcdef")]
-  static let restarts =
-    ofFirstRelease.map { ($0, true) }
-    + [("plain", true), ("tuned", true), ("pinned", false)].map { (ReleasedLog(release: "0.4.0", name: $0), $1) }
 
-  @Test(
-    "a log of an earlier release keeps its objects, its volume and its member; its server is restarted at most once",
-    arguments: restarts)
-  func takenOver(log: ReleasedLog, isRestarted: Bool) async throws {
+  @Test("a log of an old release keeps its pod and its settings, and is upgraded by a full stop", arguments: logs)
+  func takenOver(log: ReleasedLog) async throws {
     let cluster = try log.cluster()
     let subject = OperatorUnderTest(cluster)
     let before = Self.uids(of: cluster)
     let pod = cluster[.pod, "log-0"]?.uid
+    let template = cluster[.statefulSet, "log"]?.spec["template"]
     #expect(pod != nil && before.count > 5, "\(before)")
 
     #expect(try await subject.settle())
-    let deletions = cluster.writes.filter { $0.hasPrefix("delete") }
-    #expect(deletions == (isRestarted ? ["delete Pod log-0"] : []), "the notes announce each restart")
-    #expect((cluster[.pod, "log-0"]?.uid != pod) == isRestarted)
+    #expect(cluster[.pod, "log-0"]?.uid == pod && cluster[.statefulSet, "log"]?.spec["template"] == template)
+    #expect(Self.settings(of: cluster).isSubset(of: try log.settings()))
+    #expect(cluster.condition("Degraded").message?.contains("0.6.0") == true)
+    #expect(cluster.condition("Ready").status == "True")
+
+    cluster.edit(.progLog, "log") { content in
+      content["spec"]?["image"] = .none
+      content["spec"]?["hibernated"] = true
+      // A log of 0.1.0 would otherwise wake with TLS, which is the default.
+      content["spec"]?["tls"] = ["mode": "Disabled"]
+    }
+    #expect(try await subject.settle())
+    // Today's servers raise the version as they start.
+    cluster.serverState.withLock { state in
+      state.supportedVersion = 6
+      state.group?.clusterVersion = 6
+    }
+    cluster.edit(.progLog, "log") { $0["spec"]?["hibernated"] = false }
+    #expect(try await subject.settle())
+    #expect(Self.image(of: cluster) == "logd:test" && Self.settings(of: cluster).contains("client-addresses-file"))
+    #expect(cluster.writes.filter { $0.hasPrefix("delete") } == [])
     let after = Self.uids(of: cluster)
     #expect(before.filter { after[$0.key] != $0.value } == [:], "made anew")
     #expect(subject.servers.changes == [])
@@ -42,76 +58,28 @@ import Testing
     #expect(cluster.writes == [], "a second operator finds nothing to do")
   }
 
-  @Test(
-    "servers whose image somebody has named get no setting that the release did not know", arguments: ofFirstRelease)
-  func settings(log: ReleasedLog) async throws {
-    let cluster = try log.cluster()
-    let subject = OperatorUnderTest(cluster)
-    let isPinned = cluster[.progLog, "log"]?.spec["image"] != nil
-    let image = Self.image(of: cluster)
-    #expect(try await subject.settle())
-    #expect((Self.image(of: cluster) == image) == isPinned)
-    #expect(Self.settings(of: cluster).isSubset(of: try log.settings()) == isPinned)
-    guard isPinned else { return }
-
-    cluster.edit(.progLog, "log") { $0["spec"]?["storage"]?["size"] = "3Gi" }
-    #expect(try await subject.settle())
-    #expect(Self.settings(of: cluster).isSubset(of: try log.settings()), "while the StatefulSet is made anew")
-    cluster.edit(.progLog, "log") { $0["spec"]?["image"] = "logd:test" }
-    #expect(try await subject.settle())
-    #expect(Self.settings(of: cluster).contains("client-addresses-file"))
+  /// The operator of 0.6.0 wrote the same template as that of 0.4.0.
+  private static func logOfPreviousRelease() throws -> InMemoryCluster {
+    let cluster = try ReleasedLog(release: "0.4.0", name: "pinned", image: "proglog/logd:0.6.0").cluster()
+    cluster.serverState.withLock { state in
+      state.supportedVersion = 6
+      state.group?.clusterVersion = 6
+    }
+    return cluster
   }
 
-  @Test("servers that stay at 0.4.0 get only its settings, also for the fields that came later")
-  func laterFields() async throws {
-    let log = ReleasedLog(release: "0.4.0", name: "pinned")
-    let cluster = try log.cluster()
-    let subject = OperatorUnderTest(cluster)
-    cluster.edit(.progLog, "log") { $0["spec"]?["proxyProtocolFrom"] = ["10.0.1.0/24"] }
-    #expect(try await subject.settle())
-    #expect(cluster.writes.contains("delete Pod log-0"))
-    #expect(Self.image(of: cluster) == "proglog/logd:0.4.0")
-    #expect(Self.settings(of: cluster).isSubset(of: try log.settings()))
-  }
-
-  @Test("an unmarked template is kept as the way back while the StatefulSet is recreated")
+  @Test("an unmarked template restarts no server, and is kept as the way back while the StatefulSet is recreated")
   func unmarked() async throws {
-    let cluster = try ReleasedLog(release: "0.4.0", name: "pinned").cluster()
+    let cluster = try Self.logOfPreviousRelease()
     let subject = OperatorUnderTest(cluster)
     #expect(try await subject.settle())
+    #expect(cluster.writes.filter { $0.hasPrefix("delete") } == [])
     cluster.edit(.progLog, "log") { $0["spec"]?["image"] = "logd:typo" }
     try await subject.reconcileAfterSync()
     cluster.remove(.statefulSet, "log")
     cluster.edit(.pod, "log-0") { $0["metadata"]?["ownerReferences"] = .none }
     try await subject.reconcileAfterSync()
-    #expect(cluster[.configMap, "log-config"]?.annotations[Names.fallbackAnnotation]?.contains("logd:0.4.0") == true)
-  }
-
-  @Test(
-    "the tag of an image says which settings its logd knows",
-    arguments: [
-      ("proglog/logd:0.1.0", SettingsVersion.first), ("registry:5000/a/logd:v0.1.7-rc.1@sha256:00", .first),
-      ("logd:0.2.0", .second), ("logd:1.0", .second), ("logd", nil), ("registry:5000/logd", nil), ("logd:latest", nil),
-      ("logd@sha256:00", nil), ("logd:0", nil), ("logd:0.x", nil), ("logd:", nil),
-    ])
-  func tags(image: String, version: SettingsVersion?) {
-    #expect(SettingsVersion(image: image) == version)
-  }
-
-  @Test("an image that is older than today's settings is given its own, from the first start and on the way back")
-  func olderImage() async throws {
-    let cluster = InMemoryCluster()
-    let subject = OperatorUnderTest(cluster)
-    cluster.apply(spec: ["image": "logd:0.1.0"])
-    #expect(try await subject.settle())
-    let settings = try ReleasedLog(release: "0.1.0", name: "plain").settings()
-    #expect(Self.settings(of: cluster).isSubset(of: settings))
-    cluster.apply(spec: ["image": "logd:unknown"])
-    #expect(try await subject.settle())
-    #expect(!Self.settings(of: cluster).isSubset(of: settings))
-    cluster.apply(spec: ["image": "logd:0.1.0"])
-    #expect(try await subject.settle())
-    #expect(Self.settings(of: cluster).isSubset(of: settings))
+    #expect(cluster[.configMap, "log-config"]?.annotations[Names.fallbackAnnotation]?.contains("logd:0.6.0") == true)
   }
 
   /// Returns the UIDs of the objects that must survive: all but pods and events.

@@ -210,7 +210,7 @@ spec:
                   default: false
                 image:
                   description: >-
-                    The logd image. Defaults to the one that the operator was started with (--logd-image). Changing it
+                    The logd image, of release 0.6.0 or later. Defaults to the one that the operator was started with (--logd-image). Changing it
                     restarts the servers one at a time, the leader last.
                   type: string
                   minLength: 1
@@ -1351,7 +1351,7 @@ spec:
                 proxyProtocolFrom:
                   description: >-
                     The address ranges of load balancers that may name their clients with the PROXY protocol, such as 10.0.1.0/24. Anything in these
-                    ranges can claim any address. Changing it restarts the servers one at a time. Images up to 0.4.0 ignore it.
+                    ranges can claim any address. Changing it restarts the servers one at a time.
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: set
@@ -1362,14 +1362,14 @@ spec:
                     pattern: '^[0-9A-Fa-f:.]+/[0-9]{1,3}$'
                 schemaRegistry:
                   description: >-
-                    True serves Confluent's schema registry API on port 8081 of the cluster's Service, and adds its settings to users' Secrets. It
-                    needs cluster version 5 or later. Changing it restarts the servers one at a time. Defaults to false, which keeps the stored
+                    True serves Confluent's schema registry API on port 8081 of the cluster's Service, and adds its settings to users' Secrets. Changing
+                    it restarts the servers one at a time. Defaults to false, which keeps the stored
                     schemas.
                   type: boolean
                 versionDelay:
                   description: >-
                     How long all servers must have supported a newer cluster version before the operator raises it. From then on, servers of an earlier release cannot
-                    come back; until then, setting the image back works. An empty cluster of version 1 does not wait.
+                    come back; until then, setting the image back works.
                   type: string
                   maxLength: 24
                   pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h|d|w))+$'
@@ -2271,9 +2271,7 @@ spec:
                             type: string
                 clusterVersion:
                   description: >-
-                    The cluster version, which decides the available features. Version 2 adds topics, 3 mirrors and
-                    archive.localBytes, 4 queues, 5 the schema registry, and 6 compaction that keeps compression and the
-                    removal of finished jobs anywhere in a topic. A new cluster has version 6.
+                    The cluster version, which decides the formats and features. A new cluster has version 6.
                   type: object
                   properties:
                     present:
