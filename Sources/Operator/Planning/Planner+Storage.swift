@@ -97,20 +97,13 @@ extension Planner {
     if isOtherClass(template, situation.builder) {
       return "\(says) of class \(template.spec["storageClassName"]?.string ?? "default")"
     }
-    if !template.stands(forBytes: sizes.newClaim), !canStaySmall(template, situation) { return says }
+    if !template.stands(forBytes: sizes.newClaim) { return says }
     if template.askedAttributesClass != situation.builder.inputs.attributesClass, isNewClaimNear(situation) {
       return "its claim template has another VolumeAttributesClass than the volumes"
     }
     // The template is the record of a shrink that has to wait.
     guard sizes.shrink == nil, situation.recordedSpecBytes != situation.spec.storage.sizeBytes else { return nil }
     return "its claim template is from before spec.storage.size became \(situation.spec.storage.size)"
-  }
-
-  /// Release 0.4.0 takes a template above the spec's size for a wish to shrink. So that an upgrade alone can be rolled
-  /// back, the template follows claims that others have enlarged only when a new claim is near.
-  private func canStaySmall(_ template: KubernetesObject, _ situation: Situation) -> Bool {
-    let storage = situation.spec.storage
-    return storage.growTo == nil && template.stands(forBytes: storage.sizeBytes) && !isNewClaimNear(situation)
   }
 
   private func isNewClaimNear(_ situation: Situation) -> Bool {

@@ -95,13 +95,13 @@ import Testing
     #expect(lab.deletions == (isRestored ? [] : ["delete PersistentVolumeClaim data-log-2"]))
   }
 
-  @Test("claims that others have enlarged change the template only when a new claim is near")
+  @Test("the template follows a claim that others have enlarged, without a restart")
   func enlargedByOthers() async throws {
     let lab = try await NodeLab()
     lab.cluster.edit(.persistentVolumeClaim, "data-log-0") {
       $0["spec"]?["resources"] = ["requests": ["storage": "5Gi"]]
     }
-    #expect(try await lab.subject.settle() && lab.deletions == [])
+    #expect(try await lab.subject.settle() && lab.deletions == ["delete StatefulSet log"])
     lab.requestReplacement(2)
     #expect(try await lab.subject.settle())
     #expect(lab.cluster[.persistentVolumeClaim, "data-log-2"]?.requestedSize == "5Gi")
