@@ -8,7 +8,7 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
     commandName: "upgrade",
     abstract: "Lets the cluster use what its new release can do.",
     discussion: """
-      After a new release was installed on all nodes, the cluster works as before, so that you can still go back to \
+      After a new release was installed on all nodes, the cluster keeps its version, so that you can still go back to \
       the old release. This command raises the cluster's version to the newest one that its nodes support. From then \
       on, nodes of older releases can no longer be part of the cluster, and there is no way back.
 

@@ -100,3 +100,9 @@ extension QueueHandle {
     }
   }
 }
+
+extension QueueProgress {
+  fileprivate func isFinished(_ offset: Offset) -> Bool {
+    offset < next && unfinished.first(from: offset)?.offsets.lowerBound != offset
+  }
+}

@@ -1,6 +1,6 @@
 package import CommitLog
 package import LogFormat
-package import Raft
+import Raft
 package import ReplicatedState
 
 /// A node's view of holds and erasure, on its event loop.
