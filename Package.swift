@@ -486,7 +486,7 @@ let programLibraries: [Target] = [
     dependencies: [
       "Basics", "KubernetesClient", "ProgLogAPI", "ProgLogClient", "Certificates", "Authorization", "Telemetry",
       "TraceExport", "ConfigFiles", "HTTPServing",
-      "GroupProtocols", "KafkaProtocol", "LogFormat", "ReplicatedState", crypto, x509,
+      "GroupProtocols", "KafkaProtocol", crypto, x509,
       argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
     ]),
 ]
