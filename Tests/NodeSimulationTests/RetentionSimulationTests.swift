@@ -1,6 +1,7 @@
 import CommitLog
 import LogFormat
 import PlantedFaults
+import ReplicaInterface
 import ReplicatedState
 import SimulatorCore
 import Testing

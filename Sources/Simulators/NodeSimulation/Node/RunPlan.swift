@@ -1,4 +1,4 @@
-package import SimulatorCore
+import SimulatorCore
 
 /// A seed, and the choices that replace what it would draw. Together they decide a run.
 package struct RunPlan: Hashable, Sendable {
