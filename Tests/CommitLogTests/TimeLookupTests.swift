@@ -86,26 +86,29 @@ struct TimeLookupTests {
     }
     #expect(try log.offset(at: Timestamp(microseconds: 61 * Self.second), ages: Ages(at: now)) == Offset(60))
 
-    let policy = RetentionPolicy(maximumAge: .seconds(20))
     var history = ClockHistory()
     history.run(until: Timestamp(microseconds: 20 * Self.second))
     history.step(to: Timestamp(microseconds: 20 * Self.second + Self.twoYears), hold: nil)
     history.run(until: Timestamp(microseconds: 30 * Self.second + Self.twoYears))
     history.step(to: Timestamp(microseconds: 30 * Self.second), hold: nil)
-    let start = try start(of: log, by: policy, history, atSecond: 61)
+    let start = try youngStart(of: log, by: history, atSecond: 61)
     #expect(start > Offset(25) && start <= Offset(41), "records older than 20 s go, whole segments of them: \(start)")
-    #expect(try self.start(of: log, by: policy, history, atSecond: 100) == Offset(60))
+    #expect(try self.youngStart(of: log, by: history, atSecond: 100) == Offset(60))
     // By the clock that was ahead nothing is of the future.
     let ahead = Timestamp(microseconds: Self.twoYears)
     #expect(try log.offset(at: Timestamp(microseconds: 40 * Self.second), ages: Ages(at: ahead)) == Offset(19))
   }
 
-  private func start(
-    of log: Log, by policy: RetentionPolicy, _ history: ClockHistory, atSecond second: Int64
-  ) throws -> Offset {
+  /// Returns the first offset of the segments that are at most 20 seconds old.
+  private func youngStart(of log: Log, by ages: Ages) throws -> Offset {
+    let young = try log.segments(ages: ages).first { ages.age(of: $0.maximumAppendTime ?? ages.now) <= .seconds(20) }
+    return young?.start.nextOffset ?? log.flushedEnd.nextOffset
+  }
+
+  private func youngStart(of log: Log, by history: ClockHistory, atSecond second: Int64) throws -> Offset {
     let now = Timestamp(microseconds: second * Self.second)
     let ages = Ages(history, now: now, quorum: QuorumTime(ofOnlyVoter: now))
-    return policy.start(of: try log.segments(ages: ages), ages: ages).nextOffset
+    return try youngStart(of: log, by: ages)
   }
 
   @Test("records whose time has not come age from when the clock went back")
@@ -113,15 +116,14 @@ struct TimeLookupTests {
     let directory = try TemporaryDirectory()
     let log = try Log(directory: directory.path, configuration: Self.configuration)
     try append([Self.second, Self.twoYears, Self.twoYears], to: log)
-    let policy = RetentionPolicy(maximumAge: .seconds(20))
     let now = Timestamp(microseconds: 100 * Self.second)
     var history = ClockHistory()
     history.catchUp(
       with: log.times, origins: log.derivedState.termOrigins, before: Term(9), hold: nil, version: .newest)
     history.resume(at: now, hold: nil)
     #expect(try log.offset(at: now, ages: Ages(at: now)) == Offset(1))
-    #expect(try start(of: log, by: policy, history, atSecond: 120) == Offset(0))
-    #expect(try start(of: log, by: policy, history, atSecond: 121) == Offset(3))
+    #expect(try youngStart(of: log, by: history, atSecond: 120) == Offset(0))
+    #expect(try youngStart(of: log, by: history, atSecond: 121) == Offset(3))
   }
 
   @Test(
@@ -143,8 +145,7 @@ struct TimeLookupTests {
     let ages = Ages(
       history, now: now, quorum: QuorumTime(ofOnlyVoter: now), firstUndatedEntry: log.flushedEnd.nextIndex)
     try append([Self.second], to: log)
-    let start = RetentionPolicy(maximumAge: .seconds(20)).start(of: try log.segments(ages: ages), ages: ages)
-    #expect(start.nextOffset <= firstFresh)
+    #expect(try youngStart(of: log, by: ages) <= firstFresh)
   }
 
   @Test("what is not flushed is not found")

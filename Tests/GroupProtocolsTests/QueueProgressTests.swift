@@ -31,7 +31,7 @@ struct QueueProgressTests {
       #expect(progress.totals.accepted == UInt64(finished))
 
       let chosen = found.indices.filter { _ in random.below(10) == 0 }
-      let requeued = chosen.filter { found[$0] == nil }.map { Offset(UInt64($0)) }
+      let requeued = chosen.map { Offset(UInt64($0)) }.filter(progress.isFinished)
       #expect(requeued.map { Int($0.rawValue) } == chosen.filter { found[$0] == nil })
       var expected = progress.unfinished
       for offset in requeued { expected.insert(UnfinishedRange(Range(only: offset))) }

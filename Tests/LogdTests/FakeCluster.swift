@@ -127,10 +127,13 @@ final class FakeNode: ClusterControl {
   var nodeStatus: NodeStatus {
     let state = cluster.state
     let isMember = state.configuration?[peer] != nil
-    return .make(
+    var status = NodeStatus.make(
       peer, address: address, configuration: remembers ?? (isMember ? state.configuration : nil),
       leader: isMember ? state.leader : nil, term: state.term, isCommitted: state.isCommitted, lags: state.lags,
       absent: state.absent, hasSpace: !state.nodesWithoutSpace.contains(peer.id.name))
+    status.clusterVersion = .newest
+    status.supportedVersion = .newest
+    return status
   }
 
   func reported(_ addresses: [Peer: String]) {}

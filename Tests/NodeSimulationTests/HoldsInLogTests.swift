@@ -38,8 +38,8 @@ import Testing
       try lab.changeHold(to: .requested)
       _ = try lab.control { $0.changeHold(to: .resumed, until: 1) }
       let status = try #require(lab.status(of: lab.cluster.leader))
-      #expect(!status.mayDelete && status.retention.outgoingNote.hold?.state == .requested)
-      try lab.run { lab.status(of: lab.cluster.leader)?.mayDelete == true }
+      #expect(status.deletionAges == nil && status.retention.outgoingNote.hold?.state == .requested)
+      try lab.run { lab.status(of: lab.cluster.leader)?.deletionAges != nil }
     }
   }
 

@@ -147,6 +147,21 @@ import Testing
     #expect(ages.age(of: node.writes[0].stamp) == .zero && follower.needsStoring)
   }
 
+  @Test(arguments: [ClusterVersion.topics, .version4])
+  func `Downtime waits although the first leader has not raised an old version`(version: ClusterVersion) throws {
+    let written = Timestamp(milliseconds: 1_000_000_000)
+    let now = written.advanced(by: .seconds(100 * 3600))
+    let tail = LogTail(term: Term(1), newest: written, latest: written)
+    var keeper = Timekeeper(tail: tail, before: LogIndex(5), time: now, uptime: .zero)
+    keeper.appended(LogIndex(5), in: Term(2), at: now)
+    keeper.appended(LogIndex(6), in: Term(3), at: now)
+    _ = keeper.review(time: now, uptime: .zero, leading: Term(3), hasLeader: true, hold: nil) {
+      Timekeeper.Source(stored: nil, origins: DerivedState().termOrigins, version: version)
+    }
+    let ages = Ages(try #require(keeper.history), now: now, quorum: QuorumTime(ofOnlyVoter: now))
+    #expect(ages.age(of: written) == .zero && ages.waitingDowntime != nil && keeper.needsStoring)
+  }
+
   @Test(arguments: [true, false])
   func `The idle time before an election is no downtime if there was a leader`(hasLeader: Bool) {
     let node = Node([.write])

@@ -33,11 +33,13 @@ struct VersionRise {
 }
 
 extension Planner {
-  /// - Parameter others: what else is to be done: the version comes last, when all servers are as they should be.
+  /// - Parameter others: what else is to be done: the version comes last, when all servers are as they should be. An old log
+  ///   cannot get there before its version is raised.
   func clusterVersion(_ situation: Situation, beside others: [Step]) -> [Step] {
     guard let rise = VersionRise(situation), rise.since != nil, rise.due <= situation.observation.time,
       let leader = situation.cluster.leaderPod,
-      others.allSatisfy({ $0.isRefused && !$0.isFailure || $0.reason == .trustSpreading || !$0.isOfLog })
+      situation.oldLog != nil
+        || others.allSatisfy({ $0.isRefused && !$0.isFailure || $0.reason == .trustSpreading || !$0.isOfLog })
     else { return [] }
     return [
       administer(

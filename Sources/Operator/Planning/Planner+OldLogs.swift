@@ -46,18 +46,19 @@ struct OldLog {
     if images.contains(where: isTooOld) || members.contains(where: { Int64($0.supportedVersion) < oldestVersion })
       || settings.map({ $0.version != ConfigurationFile.currentVersion }) == true
     {
-      return "the servers run a release before 0.6.0, so the operator restarts none of them: set spec.image to the "
-        + "image of 0.6.0, and remove it once status.clusterVersion.present is \(oldestVersion). Or stop all servers "
+      return "the servers run a release before 0.6.0, so the operator restarts none of them: set spec.image to an "
+        + "image tagged 0.6.0, and remove it once status.clusterVersion.present is \(oldestVersion). Or stop all servers "
         + "with spec.hibernated, and start them again once the pods are gone"
     }
-    // Today's servers are never ready below that version. The status remembers the others while they are down.
+    // Today's servers are never ready below that version, and their templates have a mark. The status remembers the
+    // others while they are down.
     let wasOld = observation.status.plan?.contains { $0.hasReason(.upgradeBlocked) } ?? false
-    guard let version = situation.clusterVersion, wasOld || observation.pods.contains(where: \.isReady) else {
-      return nil
-    }
+    let isUnmarked = situation.statefulSet.map { StoredTemplate(of: $0).mark == nil } ?? false
+    guard let version = situation.clusterVersion, wasOld || isUnmarked || observation.pods.contains(where: \.isReady)
+    else { return nil }
     return "the cluster has version \(version), so the operator restarts no server until it has raised the version to "
       + "\(oldestVersion). That needs an answer from every server, and waits for spec.versionDelay. To restart or "
-      + "replace a server before that, set spec.image to the image of 0.6.0"
+      + "replace a server before that, set spec.image to an image tagged 0.6.0"
   }
 
   static func isTooOld(image: String) -> Bool { release(of: image).map { $0 < oldestRelease } ?? false }
@@ -74,8 +75,7 @@ struct OldLog {
 }
 
 extension Planner {
-  /// The steps for the servers that need no restart. The others are left out, because a step that is held back would
-  /// keep the version from being raised.
+  /// The steps for the servers that need no restart.
   func servers(of log: OldLog, _ situation: Situation) -> [Step] {
     var steps = [refuse(.upgradeBlocked, progLog(situation), because: log.because)]
     steps += claims(situation).filter { $0.reason != .storageReplaced }

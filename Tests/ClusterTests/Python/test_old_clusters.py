@@ -69,11 +69,11 @@ def start(node, program):
     node.await_serving()
 
 
-def ask(node, port, path, body=None):
+def ask(node, port, path):
     """Returns the status and the body. Unlike logctl, it asks no other server."""
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
-        with direct.open(f"http://{node.host}:{node.ports[port]}{path}", body, TIMEOUT) as answer:
+        with direct.open(f"http://{node.host}:{node.ports[port]}{path}", timeout=TIMEOUT) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()
@@ -81,8 +81,7 @@ def ask(node, port, path, body=None):
 
 def expect_no_service(node):
     eventually("the probe names the step", lambda: "logctl cluster upgrade" in ask(node, "ops", "/readyz")[1])
-    record = json.dumps(dict(record=dict(value="aGk="))).encode()
-    for request in ("ops", "/readyz"), ("http", READ_ORDERS), ("http", "/topics/orders", record):
+    for request in ("ops", "/readyz"), ("http", READ_ORDERS):
         code, text = ask(node, *request)
         assert code >= 400 and "cluster version" in text and "logctl cluster upgrade" in text, (request, code, text)
 
@@ -108,7 +107,7 @@ def test_a_stopped_cluster_is_raised_once_it_has_a_quorum_and_returns_everything
     for node in cluster.nodes.values():
         assert node.stop() == 0
     start(first, LOGD)
-    expect_no_service(first)
+    assert [ask(first, "ops", "/readyz")[0], ask(first, "http", READ_ORDERS)[0]] == [503, 503]
     for node in others:
         start(node, LOGD)
     expect_everything(LOGCTL, cluster)

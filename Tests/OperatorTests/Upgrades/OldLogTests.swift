@@ -49,7 +49,7 @@ import Testing
     #expect(deletions == [] && cluster.voters.count == 3 && cluster[.statefulSet, "log"]?.spec["template"] == template)
     #expect(cluster[.secret, Names.serverSecret("log")]?.content["data"] != certificates)
     #expect(isBlocked && cluster.condition("Ready").status == "True")
-    #expect(cluster.condition("Degraded").message?.contains("set spec.image to the image of 0.6.0") == true)
+    #expect(cluster.condition("Degraded").message?.contains("set spec.image to an image tagged 0.6.0") == true)
 
     for pod in ["log-0", "log-3"] { cluster.remove(.pod, pod) }
     #expect(try await subject.settle())
@@ -73,6 +73,25 @@ import Testing
     for pod in cluster.all(.pod) { cluster.remove(.pod, pod.name) }
     #expect(try await subject.settle(.init(podsBecomeReady: false)))
     #expect(images == ["logd:former"])
+  }
+
+  @Test("so it does if none is ready when this operator first sees it")
+  func outageAtUpgrade() async throws {
+    try await start(supported: 6)
+    cluster.edit(.statefulSet, "log") { $0["spec"]?["template"]?["metadata"]?["labels"]?[Names.templateLabel] = nil }
+    for pod in cluster.all(.pod) { cluster.remove(.pod, pod.name) }
+    #expect(try await subject.settle(.init(podsBecomeReady: false)))
+    #expect(images == ["logd:former"])
+  }
+
+  @Test("a change that must wait for the upgrade does not keep the version from being raised")
+  func waitingChange() async throws {
+    try await start(supported: 6)
+    change(["replicas": 5, "storage": ["size": "50Gi"]])
+    #expect(try await subject.settle())
+    cluster.time.withLock { $0 += 86_400 }
+    #expect(try await subject.settle())
+    #expect(subject.servers.group?.clusterVersion == 6 && images == ["logd:test"] && cluster.voters.count == 5)
   }
 
   @Test("spec.image can take an old log to 0.6.0")

@@ -100,9 +100,3 @@ extension QueueHandle {
     }
   }
 }
-
-extension QueueProgress {
-  fileprivate func isFinished(_ offset: Offset) -> Bool {
-    offset < next && unfinished.first(from: offset)?.offsets.lowerBound != offset
-  }
-}

@@ -58,6 +58,4 @@ extension NodeStatus {
 
   /// The ages by which this node may decide that something expires, or nil if it may not.
   package var deletionAges: Ages? { knowsHold && !retention.isHeld ? retention.ages : nil }
-
-  package var mayDelete: Bool { deletionAges != nil }
 }

@@ -113,15 +113,14 @@ extension Replica {
   private func storeClockHistory(then finish: @escaping (_ isStored: Bool) -> Void = { _ in }) {
     // The reserve of a full disk is for the entries that free space.
     guard decidesRetention, !state.disk.isFull || state.clocks.keeper.tracksWait,
-      let history = state.clocks.keeper.history, let version = state.views.proposed.clusterVersion
+      let history = state.clocks.keeper.history, state.views.proposed.clusterVersion?.has(.clockHistory) == true
     else { return finish(false) }
-    var entries = version.has(.clockHistory) ? [history.entry] : []
-    if state.clocks.keeper.wentBack, version.has(.topics) {
+    var entries = [history.entry]
+    if state.clocks.keeper.wentBack {
       // A merge gives the records of one segment ascending times.
       entries.insert(.mergeChange(.endSegment, timestamp: history.end), at: 0)
     }
     state.clocks.keeper.stored(at: uptime)
-    guard !entries.isEmpty else { return finish(true) }
     propose(entries) { [self, term = termAsLeader] error in
       if error != nil { state.clocks.keeper.storingFailed(in: term) }
       finish(error == nil)

@@ -87,6 +87,8 @@ extension Replica {
       case .failure(let other): preconditionFailure("\(other) in answer to a raise of the version")
       }
     }
+    // The history of the clocks may have waited for a version that can store it.
+    reviewClock()
   }
 
   private static let idleCheckSeconds: UInt64 = 60

@@ -23,6 +23,7 @@ extension Replica {
   private func performPeriodicTasks() {
     guard !state.shutdown.isClosed else { return }
     if clusterVersion >= .oldestServed, !state.core.allowsFeeds { step(.allowFeeds) }
+    reviewVersion()
     reviewClock()
     reviewReaders()
     reviewFollowerMode()

@@ -27,17 +27,19 @@ extension Replica {
   func noteConfirmedVersion() {
     guard proposedVersion < .oldestServed, !state.cluster.hasOldVersion else { return }
     state.cluster.hasOldVersion = true
+    reportHealth()
+    // A leader raises the version in a moment, or says why it cannot.
+    guard !state.isLeader else { return }
     logger.warning(
       "this node serves no clients",
       metadata: ["why": "\(lastKnownVersion.obsolescence)", "what_to_do": "\(ClusterVersion.remedyForObsolescence)"])
-    reportHealth()
   }
 
-  /// Call it when the committed version may have changed.
+  /// Call it when the committed version may have changed, and once a second for the change that a snapshot makes.
   func reviewVersion() {
     guard state.cluster.awaitsVersion, lastKnownVersion >= .oldestServed else { return }
     state.cluster.awaitsVersion = false
-    if exchange(&state.cluster.hasOldVersion, with: false) {
+    if exchange(&state.cluster.hasOldVersion, with: false), !state.isLeader {
       logger.notice("the cluster's version was raised", metadata: ["version": "\(lastKnownVersion)"])
     }
     reportFreshness()
@@ -69,5 +71,7 @@ extension Replica {
     propose([RecordBatch(clusterVersion: version)]) { error in
       if let error { finish(error) } else { self.whenCommittedIsReadable(finish) }
     }
+    // The history of the clocks may have waited for a version that can store it.
+    if !isNew { reviewClock() }
   }
 }

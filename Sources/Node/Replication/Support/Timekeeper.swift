@@ -27,6 +27,8 @@ struct Timekeeper {
   /// See ``Ages/firstUndatedEntry``. A follower hears of its leader's steps only at the next review.
   private(set) var firstUndatedEntry = LogIndex(0)
 
+  /// The latest time in the log when this process opened it.
+  private let foundTime: Timestamp?
   private var tail: LogTail
   private var nextIndex: LogIndex
   /// The tail before the first entry of the last term.
@@ -44,14 +46,12 @@ struct Timekeeper {
   private var followed = (tail: Duration.zero, earlierTail: Duration.zero)
 
   init(tail: LogTail, before nextIndex: LogIndex, time: Timestamp, uptime: Duration) {
+    foundTime = tail.latest
     self.tail = tail
     self.nextIndex = nextIndex
     earlierTail = tail
     lastReview = (time, uptime)
   }
-
-  /// The term of the log's last entry.
-  var lastTerm: Term { tail.term }
 
   /// The log now ends with this entry.
   mutating func appended(_ index: LogIndex, in term: Term, at time: Timestamp) {
@@ -133,6 +133,10 @@ struct Timekeeper {
     guard let source else { return nil }
     var derived = source.stored ?? ClockHistory()
     storedWait = derived.waitingDowntime?.total
+    // In a log this old, the entry of a leader that has not raised the version would hide the downtime before it.
+    if source.stored == nil, !source.version.has(.termOrigins), let foundTime {
+      derived.resume(at: foundTime, hold: nil)
+    }
     derived.catchUp(
       with: tail.term == leading ? earlierTail : tail, origins: source.origins, before: leading ?? Term(.max),
       hold: hold, version: source.version)

@@ -1,8 +1,6 @@
 package import LogFormat
-package import ReplicatedState
 
-/// How much of a log is kept. Whole segments go, the oldest first; the last one by age alone, for nobody else ends it when nobody
-/// writes.
+/// How much of a log is kept.
 package struct RetentionPolicy: Hashable, Sendable {
   /// Bytes of all segments; nil: any number.
   package var maximumBytes: UInt64?
@@ -12,46 +10,6 @@ package struct RetentionPolicy: Hashable, Sendable {
   package init(maximumBytes: UInt64? = nil, maximumAge: Duration? = nil) {
     self.maximumBytes = maximumBytes
     self.maximumAge = maximumAge
-  }
-
-  /// Where the log is to start now: the first segment's own start when nothing has to go. Decided once, by the leader, for
-  /// clocks differ.
-  ///
-  /// - Parameter segments: all of the log's, in order.
-  package func start(of segments: [SegmentSummary], ages: Ages) -> LogEnd {
-    let first = firstKept(of: segments, ages: ages)
-    return first == segments.count ? segments[first - 1].end : segments[first].start
-  }
-
-  /// Returns the rule by which the segments before ``start(of:ages:)`` go, or nil if all stay.
-  package func rule(for segments: [SegmentSummary], ages: Ages) -> Deletion.Rule? {
-    guard let last = segments.prefix(firstKept(of: segments, ages: ages)).last else { return nil }
-    guard isTooOld(last, ages: ages), let maximumAge, let newest = last.maximumAppendTime else {
-      return maximumBytes.map { .clusterSize(limit: $0) }
-    }
-    return .age(ages.age(of: newest), limit: maximumAge)
-  }
-
-  /// The number of the first segment that stays; that behind the last one when all are to go.
-  private func firstKept(of segments: [SegmentSummary], ages: Ages) -> Int {
-    precondition(!segments.isEmpty, "a log has a segment")
-    var bytes = segments.reduce(0) { $0 + $1.bytes }
-    var first = 0
-    while first < segments.count - 1, removes(segments[first], bytes: bytes, ages: ages) {
-      bytes -= segments[first].bytes
-      first += 1
-    }
-    return first == segments.count - 1 && isTooOld(segments[first], ages: ages) ? segments.count : first
-  }
-
-  private func removes(_ segment: SegmentSummary, bytes: UInt64, ages: Ages) -> Bool {
-    if let maximumBytes, bytes > maximumBytes { return true }
-    return isTooOld(segment, ages: ages)
-  }
-
-  private func isTooOld(_ segment: SegmentSummary, ages: Ages) -> Bool {
-    guard let maximumAge, let newest = segment.maximumAppendTime else { return false }
-    return ages.age(of: newest) > maximumAge
   }
 }
 

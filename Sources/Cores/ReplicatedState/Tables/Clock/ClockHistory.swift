@@ -147,32 +147,32 @@ package struct ClockHistory: Hashable, Sendable {
   package mutating func catchUp(
     with tail: LogTail, origins: TermOrigins, before newTerm: Term, hold: RetentionHold?, version: ClusterVersion
   ) {
-    let isWatched = version.has(.watchedClocks)
-    for time in origins.times(after: term, before: newTerm) { infer(time, hold: hold, waits: isWatched) }
+    for time in origins.times(after: term, before: newTerm) { infer(time, hold: hold) }
     // The last leader would have stored a step.
-    if tail.term == term || isWatched, let newest = tail.newest, newest.bounded - last <= 2 * Self.intervalMicroseconds
+    if tail.term == term || version.has(.watchedClocks), let newest = tail.newest,
+      newest.bounded - last <= 2 * Self.intervalMicroseconds
     {
       run(until: newest)
     }
     if let latest = tail.latest, spans.allSatisfy({ $0.last < latest.bounded }) {
-      infer(latest, hold: hold, waits: isWatched)
+      infer(latest, hold: hold)
     }
-    if let newest = tail.newest { infer(newest, hold: hold, waits: isWatched) }
+    if let newest = tail.newest { infer(newest, hold: hold) }
     term = newTerm
   }
 
   /// An entry has this timestamp, and nothing is known of the clock's way there.
-  private mutating func infer(_ time: Timestamp, hold: RetentionHold?, waits: Bool) {
+  private mutating func infer(_ time: Timestamp, hold: RetentionHold?) {
     let gap = time.bounded - last
     if gap < -Self.toleranceMicroseconds {
       // The clock may have gone back further, and stamped entries with times that an earlier span has.
       takeBack(-gap, includingRunning: true)
       changeDeficit(by: -gap)
       append(Span(first: time.bounded, last: time.bounded, elapsed: 0, running: 0))
-    } else if gap > 0, waits, !isSetBack {
+    } else if gap > 0, !isSetBack {
       addDowntime(until: time, hold: hold)
     } else if gap > 0 {
-      append(Span(first: last, last: time.bounded, elapsed: isSetBack ? 0 : gap, running: 0))
+      append(Span(first: last, last: time.bounded, elapsed: 0, running: 0))
       changeDeficit(by: -gap)
     }
   }

@@ -39,6 +39,10 @@ extension QueueProgress {
     return open
   }
 
+  package func isFinished(_ offset: Offset) -> Bool {
+    offset < next && unfinished.first(from: offset)?.offsets.lowerBound != offset
+  }
+
   package mutating func mark(_ offsets: OffsetSet, as mark: QueueMark) {
     let finished = mark == .lettersGone ? OffsetSet() : finished(among: offsets)
     if mark == .requeued {
