@@ -274,12 +274,12 @@ def check(golden, written_at, tmp_path, is_restored, expect_records):
         for period in PERIODS:
             # In 0.5.0, this deleted the letters and their jobs.
             server.settle(f"{period}-notify", server.take(f"{period}-notify", len(DEAD)).values())
-        if golden == GOLDEN:
-            # It merges all that it can, but 0.5.0 has moved partitions' starts into batches that have failed jobs.
-            with pytest.raises(AssertionError, match="deleted records share a batch"):
-                server.logctl("log merge")
-        else:
-            server.logctl("log merge")
+        # 0.5.0 has moved partitions' starts into batches. Those are cut once the leader has converted the queues' notes.
+        eventually(
+            "all is erased",
+            lambda: server.logctl("log merge"),
+            tolerating=lambda error: "deleted records share a batch" in str(error),
+        )
         expect_records(server)
         for codec in CODECS:
             assert server.read(codec) == prices(3, 3)

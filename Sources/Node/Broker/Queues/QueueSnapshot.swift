@@ -79,11 +79,18 @@ package struct QueueSnapshot: Sendable {
             number: number, name: PartitionName(topic: topic.name.rawValue, index: index),
             start: max(progress.start, extent.start), end: extent.end,
             unfinished: progress.unfinished.recordCount + (next..<extent.end).length, totals: progress.totals,
-            activity: activities?[number] ?? QueueReport.Activity(),
+            activity: activities?[number] ?? QueueReport.Activity(locked: progress.storedLockCount),
             heldSpace: heldSpace[number].flatMap { $0.queue == name ? $0 : nil }))
       }
     }
     return report.dated(by: ages, at: time)
+  }
+}
+
+extension QueueProgress {
+  /// A new leader may be asked before it has loaded the partition and its locks.
+  fileprivate var storedLockCount: Int {
+    unfinished.reduce(0) { $0 + ($1.state.holder == nil ? 0 : $1.offsets.length) }
   }
 }
 
