@@ -13,11 +13,11 @@ import Testing
 struct NodeSimulationTests {
   /// Few enough for the clients to fill the table of producers.
   private static let fewProducerPairs = 8
-  /// `StaleMemberTests` and `MishapTests` find the others.
+  /// `StaleMemberTests`, `MishapTests` and `PendingDeletionTests` find the others.
   private static let plantedFaults = PlantedNodeFault.allCases.filter {
     ![
       .compactedReadsUnconfirmed, .ownClockDecides, .newClusterFencesNobody, .movedConsumersStay,
-      .laggingFollowerKeepsConsumers, .endlessLease,
+      .laggingFollowerKeepsConsumers, .endlessLease, .writesToDeletedTopics,
     ].contains($0)
   }
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Operator
 
-/// Today's operator takes over what released ones made: nothing restarts that docs/reference/versions.md does not announce.
+/// Today's operator takes over what released ones made: nothing restarts that CHANGELOG.md does not announce.
 @Suite struct UpgradeTests {
   static let logs =
     ["0.1.0", "0.4.0"].flatMap { release in
@@ -61,6 +61,8 @@ import Testing
   /// The operator of 0.6.0 wrote the same template as that of 0.4.0.
   private static func logOfPreviousRelease() throws -> InMemoryCluster {
     let cluster = try ReleasedLog(release: "0.4.0", name: "pinned", image: "proglog/logd:0.6.0").cluster()
+    // The recorded fingerprint covers the other image. A template that differs still restarts the server.
+    cluster.edit(.statefulSet, "log") { $0["metadata"]?["annotations"]?[Names.appliedAnnotation] = .none }
     cluster.serverState.withLock { state in
       state.supportedVersion = 6
       state.group?.clusterVersion = 6

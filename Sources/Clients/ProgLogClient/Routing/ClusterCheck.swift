@@ -82,6 +82,8 @@ final class ClusterCheck: ClientInterceptor {
           for try await _ in $0.messages {}
         }
       }
+    } catch let error as RPCError where error.code == .unimplemented {
+      // The first release forwards nothing, and `logctl cluster` must still reach it.
     } catch let error as RPCError where ProgLogError.info(of: error)?.reason == LogReason.leadershipLost.rawValue {
       throw RPCError(code: .unavailable, message: "it has lost its leader: try again")
     }
