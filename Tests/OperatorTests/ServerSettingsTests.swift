@@ -28,7 +28,7 @@ import Testing
     "election-timeout": "2s", "heartbeat-interval": "200ms", "max-staleness": 0, "acl-subject": "uri",
     "preallocation-bytes": "1Mi", "tail-cache-bytes": 1_048_576, "retention-interval": "1m", "shutdown-timeout": "5s",
     "traces-file": "/var/lib/proglog/traces.json", "merge-rate": "64MiB", "scrub-interval": "1d", "scrub-rate": "8Mi",
-    "io-threads": 2, "initial-cluster-version": 4, "max-metric-series": 0,
+    "io-threads": 2, "initial-cluster-version": 6, "max-metric-series": 0,
     "token-jwks-ca-file": "/etc/proglog-tls/ca.crt",
     "token-jwks-refresh": "1m", "token-subject-claim": "email", "token-clock-skew": "1m", "max-inflight-bytes": "8Mi",
     "kafka-follower-reads": false, "no-direct-io": true, "no-forwarding": "true",

@@ -157,7 +157,8 @@ struct SecureClusterTests {
   }
 
   private struct Connection: Hashable {
-    var from: Substring
+    /// The kernel may give a new connection the port of one that has just ended, but not its inode.
+    var inode: Substring
     var to: Substring
     /// The process ID of the node that has dialed; nil for a client.
     var node: Substring?
@@ -165,11 +166,12 @@ struct SecureClusterTests {
 
   /// The open connections to the nodes.
   private func connections(_ cluster: LogdCluster) async throws -> Set<Connection> {
-    let listed = try await run("/usr/bin/ss", ["-tnpH", "state", "established"])
+    let listed = try await run("/usr/bin/ss", ["-tnpeH", "state", "established"])
     try #require(listed.status == 0, "\(listed.errors)")
-    let all = listed.output.split(separator: "\n").map { line in
-      let columns = line.split(separator: " ")
-      return Connection(from: columns[2], to: columns[3], node: line.firstMatch(of: /"logd",pid=(\d+)/)?.1)
+    let all = try listed.output.split(separator: "\n").map { line in
+      let inode = try #require(line.firstMatch(of: /ino:(\d+)/)).1
+      return Connection(
+        inode: inode, to: line.split(separator: " ")[3], node: line.firstMatch(of: /"logd",pid=(\d+)/)?.1)
     }
     return Set(all.filter { connection in cluster.nodes.contains { $0.rpcAddress == connection.to } })
   }

@@ -61,8 +61,8 @@ import Testing
   /// The operator of 0.6.0 wrote the same template as that of 0.4.0.
   private static func logOfPreviousRelease() throws -> InMemoryCluster {
     let cluster = try ReleasedLog(release: "0.4.0", name: "pinned", image: "proglog/logd:0.6.0").cluster()
-    // The recorded fingerprint covers the other image. A template that differs still restarts the server.
-    cluster.edit(.statefulSet, "log") { $0["metadata"]?["annotations"]?[Names.appliedAnnotation] = .none }
+    // This is the fingerprint of the recorded StatefulSet with that image.
+    cluster.edit(.statefulSet, "log") { $0["metadata"]?["annotations"]?[Names.appliedAnnotation] = "b969bd24f13d81db" }
     cluster.serverState.withLock { state in
       state.supportedVersion = 6
       state.group?.clusterVersion = 6
