@@ -34,9 +34,13 @@ import Testing
     #expect(exposed(subject.reconciler.metrics, at: .now) == [], "a log that is gone has none")
   }
 
+  private static let wrongListener = ExposureTests.listener.merging([
+    "type": "nodeport", "oneAddress": "a.test:30001", "configuration": ["bootstrap": ["nodePort": 30_002]],
+  ])
+
   @Test(
     "The metrics follow Ready and Degraded, until the spec is corrected",
-    arguments: [(["logLevel": "loud"], "1"), (["kafka": ["listeners": [ExposureTests.listener]]], "0")]
+    arguments: [(["logLevel": "loud"], "1"), (["kafka": ["listeners": [wrongListener]]], "0")]
       as [(JSONValue, String)]
   )
   func degraded(spec: JSONValue, ready: String) async throws {
