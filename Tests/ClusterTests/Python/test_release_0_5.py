@@ -274,12 +274,8 @@ def check(golden, written_at, tmp_path, is_restored, expect_records):
         for period in PERIODS:
             # In 0.5.0, this deleted the letters and their jobs.
             server.settle(f"{period}-notify", server.take(f"{period}-notify", len(DEAD)).values())
-        # 0.5.0 has moved partitions' starts into batches. Those are cut once the leader has converted the queues' notes.
-        eventually(
-            "all is erased",
-            lambda: server.logctl("log merge"),
-            tolerating=lambda error: "deleted records share a batch" in str(error),
-        )
+        # It fails if deleted jobs stay in the batches into which 0.5.0 has moved partitions' starts.
+        server.logctl("log merge")
         expect_records(server)
         for codec in CODECS:
             assert server.read(codec) == prices(3, 3)
