@@ -25,9 +25,7 @@ struct TierUploader {
   }
 
   mutating func storeFiles() async throws {
-    while archiver.hasPieces, let view = try await files.replica.fileView(), view.leads,
-      view.committed.state.clusterVersion >= .oldestServed
-    {
+    while archiver.hasPieces, let view = try await files.replica.fileView(), view.leads {
       let (state, folder) = (view.committed.state, archiver.remoteFolder(at: url))
       let wanted = try await localFiles(in: state) + borrowedFiles(of: state.manifest, beside: folder)
       if !failed.isEmpty { failed = failed.filter { wanted.contains($0.key) } }
