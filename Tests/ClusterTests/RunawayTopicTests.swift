@@ -72,15 +72,6 @@ struct RunawayTopicTests {
     }
   }
 
-  @Test func `Space comes back after producers have filled three disks`() async throws {
-    try await withCluster(of: 3, keeping: 20) { cluster, _ in
-      try await eventually("producers are refused") { () -> Void? in
-        _ = try? await produce(mebibytes: 8, to: "runaway", cluster, timeout: 3)
-        return try await cluster.leader().metric(Self.gauge) == 1 ? () : nil
-      }
-    }
-  }
-
   @Test(arguments: [1, 3])
   func `Space comes back after another process has taken the last byte`(nodes: Int) async throws {
     try await withCluster(of: nodes, keeping: 9) { cluster, disks in

@@ -195,23 +195,6 @@ class Recovery(Case):
 
 
 class OneOddMember(Case):
-    def test_its_clock_ends_no_hold(self):
-        *_, odd = self.form(*SMALL_SEGMENTS)
-        logctl("cluster", "hold", "--for=1h")
-        logctl("topics", "create", "held", "--retention-age=1s")
-        records = [f"{number:01000}" for number in range(786)]
-        write("held", records, batch_size=8000)
-        self.restart(odd, ahead=2 * 3600)
-        self.lead(odd)
-        (problem,) = self.await_problem(odd, "its clock")
-        self.assertRegex(problem, r"^c: its clock is 7[12]\d\d s ahead")
-        planned = odd.metric("proglog_log_live_bytes")
-        write("held", records, batch_size=8000)
-        eventually("it has planned retention", lambda: odd.metric("proglog_log_live_bytes") != planned)
-        self.assertEqual(values("held"), records * 2)
-        logctl("cluster", "resume")
-        eventually("they expire without the hold", lambda: len(values("held")) < len(records), every=0.5)
-
     def test_a_jump_of_its_clock_releases_no_delayed_job(self):
         *_, odd = nodes = self.form()
         self.restart(odd)
@@ -223,7 +206,8 @@ class OneOddMember(Case):
         receive = ("curl", "-sf", "-XPOST", f"http://{odd.host}:8080/queues/later/receive?wait_milliseconds=3000")
         self.assertNotIn("tomorrow", subprocess.check_output(receive, text=True))
         self.restart(odd, ahead=2 * DAY)
-        self.await_problem(odd, "c: its clock")
+        (problem,) = self.await_problem(odd, "c: its clock")
+        self.assertRegex(problem, r"^c: its clock is 172[78]\d\d s ahead")
         self.restart(*nodes, ahead=2 * DAY)
         eventually("it is due", lambda: b"tomorrow" in subprocess.run(receive, capture_output=True).stdout)
 

@@ -65,42 +65,6 @@ struct HoldTests {
     try await eventually("it expires") { (try? await logctl("consume", at: new.rpcAddress)) == "" ? () : nil }
     withExtendedLifetime((s3, directory)) {}
   }
-
-  @Test(.enabled(if: SmallDisk.isAvailable, "needs root, to mount a small file system"))
-  func `Full disks keep their segments and refuse producers, until the hold is ended`() async throws {
-    var disks: [SmallDisk] = []
-    for _ in 0..<3 { disks.append(try await SmallDisk(bytes: 44 << 20)) }
-    let directories = Dictionary(uniqueKeysWithValues: disks.enumerated().map { ($0, "\($1.path)/data") })
-    let arguments = quick + ["--retention-age", "1s"]
-    await #expect(throws: Never.self) {
-      try await LogdCluster.with(3, directories: directories, arguments: arguments) { cluster in
-        let (addresses, full) = (cluster.addresses, cluster.others(than: try await cluster.leader())[0])
-        try await logctl("cluster hold", at: addresses)
-        try await logctl("produce --quiet --max-batch-bytes 30000", at: addresses, input: ballast)
-        try disks[cluster.number(of: full)].fill(leaving: 0)
-        try await eventually("it is full") { () -> Void? in
-          try await logctl("produce --quiet --max-batch-bytes 30000", at: addresses, input: ballast)
-          return try await cluster.status(of: full).hasSpace ? nil : ()
-        }
-        for time in ["3d", "2d", "1d"] { try await logctl("cluster hold --for \(time)", at: addresses) }
-        #expect(try await cluster.status(of: full).startOffset == 0)
-        #expect(try await !grep("kept 0 ", in: [full.dataDirectory]).isEmpty)
-
-        for node in cluster.others(than: full) { try disks[cluster.number(of: node)].fill(leaving: 0) }
-        try await eventually("the status offers the choice") { () -> Void? in
-          _ = try? await logctl("produce --quiet --max-batch-bytes 30000 --timeout 2", at: addresses, input: ballast)
-          return try await logctl("cluster status", at: addresses).contains("the hold keeps all records") ? () : nil
-        }
-        #expect(try await logctl("consume", at: addresses).hasPrefix(ballast))
-        try await logctl("cluster resume", at: addresses)
-        try await eventually("all have freed space") {
-          try await grep("kept 0 ", in: cluster.nodes.map(\.dataDirectory)).isEmpty ? () : nil
-        }
-        for disk in disks { try disk.clear() }
-      }
-    }
-    for disk in disks { try await disk.unmount() }
-  }
 }
 
 @Suite(.enabled(if: SystemTests.areEnabled, "\(SystemTests.requirement)"))

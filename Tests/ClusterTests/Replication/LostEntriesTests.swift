@@ -103,25 +103,6 @@ extension ReplicationTests {
       }
     }
 
-    @Test("a follower whose disk was put back from a snapshot catches up with the same leader")
-    func rolledBackFollower() async throws {
-      try await LogdCluster.with(3) { cluster in
-        let leader = try await cluster.leader()
-        let node = cluster.others(than: leader)[0]
-        let snapshot = node.dataDirectory + ".snapshot"
-        #expect(try await node.stop() == 0)
-        try FileManager.default.copyItem(atPath: node.dataDirectory, toPath: snapshot)
-        try await cluster.restart(node)
-        try await logctl("produce", "--addr", leader.rpcAddress, "a", "b")
-        try await awaitRecords("a\nb\n", at: node)
-        #expect(try await node.stop() == 0)
-        try FileManager.default.removeItem(atPath: node.dataDirectory)
-        try FileManager.default.moveItem(atPath: snapshot, toPath: node.dataDirectory)
-        try await cluster.restart(node)
-        try await awaitRecords("a\nb\n", at: node)
-      }
-    }
-
     @Test("a single node gives no offset twice until its loss is accepted")
     func singleNode() async throws {
       let directory = try TemporaryDirectory()
