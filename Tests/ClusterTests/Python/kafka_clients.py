@@ -91,8 +91,6 @@ class Libraries(ClusterCase):
         found = asyncio.run(asyncio.wait_for(work(new_topic()), TIMEOUT))
         self.assertEqual([(m.offset, m.value) for m in found], [(offset, TEXT) for offset in (2, 6, 10, 14)])
 
-
-class Transactions(ClusterCase):
     def test_every_api_shows_only_what_is_committed(self):
         topic, producer = new_topic(), transactional()
         begin(producer, topic, "aborted")

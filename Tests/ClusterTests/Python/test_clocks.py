@@ -93,16 +93,24 @@ class Clocks(unittest.TestCase):
         self.assertIn("hold", self.status())
         logctl("cluster", "resume")
         self.restart(365)
+        logctl("topics", "create", "events", "--retention-age=7d")
+        write("events", ["ahead"])
         self.await_retention()
         self.assertEqual(values("fresh"), records)
         self.assertRegex(self.status()["warnings"][0], "down for 365d.* another 23h.*confirm-date")
         self.assertGreaterEqual(self.node.metric("proglog_waiting_downtime_seconds"), 365 * DAY)
         self.restart(0)
         self.assertNotIn("down for", str(self.status()))
+        write("events", ["right"])
         logctl("cluster", "confirm-date", "--yes")
         self.await_retention()
         logctl("topics", "undelete", "deleted")
         self.assertEqual((values("fresh"), values("deleted")), (records, records))
+
+        # A timestamp from the future must not keep its record for a year.
+        self.assertEqual(values("events"), ["ahead", "right"])
+        logctl("topics", "alter", "events", "--retention-age=1s", "--yes")
+        eventually("they expire", lambda: values("events") == [], every=0.2)
 
     def test_steps_of_the_clock_purge_no_topic_and_end_no_hold(self):
         self.start()
@@ -123,19 +131,6 @@ class Clocks(unittest.TestCase):
         for topic in ("before", "meanwhile"):
             logctl("topics", "undelete", topic)
             self.assertEqual(values(topic), [topic])
-
-    def test_records_expire_after_a_clock_that_was_ahead_is_set_right(self):
-        self.start()
-        self.restart(30)
-        logctl("topics", "create", "events", "--retention-age=7d")
-        write("events", ["ahead"])
-        self.await_retention()
-        self.restart(0)
-        write("events", ["right"])
-        self.await_retention()
-        self.assertEqual(values("events"), ["ahead", "right"])
-        logctl("topics", "alter", "events", "--retention-age=1s", "--yes")
-        eventually("they expire", lambda: values("events") == [], every=0.2)
 
     def offset_of_group(self, commit=None):
         consumer = confluent_kafka.Consumer(settings(group_id="monthly"))

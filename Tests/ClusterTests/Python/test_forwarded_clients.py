@@ -44,7 +44,7 @@ class QueuesOverGRPC(AtFollower, queue_workers.OverGRPC):
     pass
 
 
-class KafkaAtOneAddress(kafka_clients.Libraries, kafka_clients.Transactions, kafka_java.Java):
+class KafkaAtOneAddress(kafka_clients.Libraries, kafka_java.Java):
     flags = (*ClusterCase.flags, f"--kafka-external-port={EXTERNAL_PORT}")
 
     @classmethod

@@ -157,19 +157,29 @@ class Recovery(Case):
         print(result.stdout, result.stderr)
         return result
 
-    def test_half_a_transaction_does_not_commit(self):
-        _, _, survivor = self.form()
+    def test_the_survivor_takes_what_only_the_archive_has_and_commits_no_open_transaction(self):
+        *others, survivor = self.form(*self.start_store())
+        topic = new_topic(name="orders")
+        records = [str(number) for number in range(2621)]
+        write(topic, records[:2097])
         debits, credits = new_topic(), new_topic()
         producer = confluent_kafka.Producer(settings(transactional_id="teller", transaction_timeout_ms=600_000))
         producer.init_transactions(TIMEOUT)
         producer.begin_transaction()
         producer.produce(debits, "debit")
         self.assertEqual(producer.flush(TIMEOUT), 0)
-        eventually("all have the debit", lambda: all(member["lag"] == 0 for member in self.status(survivor)["members"]))
+        eventually("all have them", lambda: all(member["lag"] == 0 for member in self.status(survivor)["members"]))
         survivor.stop()
+        write(topic, records[2097:])
         producer.produce(credits, "credit")
         self.assertEqual(producer.flush(TIMEOUT), 0)
-        self.recover(survivor).check_returncode()
+        self.await_backup(others)
+        survivor.environment = self.environment | {"AWS_SECRET_ACCESS_KEY": "wrong"}
+        self.assertRegex(self.recover(survivor).stderr, "nothing was changed.*--without-archive")
+        survivor.environment = self.environment
+        self.assertIn("orders has 2621 offsets (524 from the archive)", self.recover(survivor).stdout)
+        self.assertEqual(values(topic), records)
+
         with self.assertRaises(confluent_kafka.KafkaException) as refusal:
             producer.commit_transaction(TIMEOUT)
         print(refusal.exception)
@@ -177,21 +187,6 @@ class Recovery(Case):
         self.assertEqual(values(debits, isolation_level="read_uncommitted"), ["debit"])
         write(debits, ["later"])
         self.assertEqual(values(debits) + values(credits), ["later"])
-
-    def test_the_survivor_takes_what_only_the_archive_has(self):
-        *others, survivor = self.form(*self.start_store())
-        topic = new_topic(name="orders")
-        records = [str(number) for number in range(2621)]
-        write(topic, records[:2097])
-        eventually("all have them", lambda: all(member["lag"] == 0 for member in self.status(survivor)["members"]))
-        survivor.stop()
-        write(topic, records[2097:])
-        self.await_backup(others)
-        survivor.environment = self.environment | {"AWS_SECRET_ACCESS_KEY": "wrong"}
-        self.assertRegex(self.recover(survivor).stderr, "nothing was changed.*--without-archive")
-        survivor.environment = self.environment
-        self.assertIn("orders has 2621 offsets (524 from the archive)", self.recover(survivor).stdout)
-        self.assertEqual(values(topic), records)
 
 
 class OneOddMember(Case):

@@ -47,17 +47,21 @@ extension ReplicationTests {
       #expect(try await logctl("log verify", at: cluster.addresses).contains("have the same files and entries"))
     }
 
-    @Test(
-      .enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/kcat"), "run 'make deps'"), arguments: [10, 299])
-    func `A Kafka consumer reads past damage on the leader, which hands over`(record: Int) async throws {
+    @Test(.enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/kcat"), "run 'make deps'"))
+    func `A Kafka consumer reads past damage on the leader, which hands over`() async throws {
       try await LogdCluster.with(3, arguments: Self.arguments) { cluster in
         try await fill(cluster)
-        let leader = try await cluster.leader()
-        try damage(record, of: leader)
-        let read = try await run("/usr/bin/kcat", ["-b", leader.host, "-C", "-t", "orders", "-c", "300", "-q"])
-        #expect(read.output == Self.records, "\(read.errors)")
-        try await awaitRepair(of: leader, in: cluster)
-        #expect(leader.count("handing leadership to a member without damage") == 1)
+        var candidates = cluster.nodes
+        // The first leader has damage in a sealed segment, and its successor in the last one.
+        for record in [10, 299] {
+          let leader = try await cluster.leader(among: candidates)
+          try damage(record, of: leader)
+          let read = try await run("/usr/bin/kcat", ["-b", leader.host, "-C", "-t", "orders", "-c", "300", "-q"])
+          #expect(read.output == Self.records, "\(read.errors)")
+          try await awaitRepair(of: leader, in: cluster)
+          #expect(leader.count("handing leadership to a member without damage") == 1)
+          candidates = cluster.others(than: leader)
+        }
       }
     }
 

@@ -49,17 +49,6 @@ extension ReplicationTests {
       try await withOrders { _, addresses in try await expectSuccess(of: start("programs", addresses)) }
     }
 
-    @Test func `With I/O threads and TLS, members check each other's certificates and open their data lanes`()
-      async throws
-    {
-      try await withOrders(["LOGD_IO_THREADS": "1"], security: ClusterSecurity()) { cluster, _ in
-        let gauge = #"proglog_peer_connections{direction="dialed",lane="data"}"#
-        for node in cluster.nodes {
-          try await eventually("\(node.name) has dialed both") { try await node.metric(gauge) == 2 ? () : nil }
-        }
-      }
-    }
-
     @Test(arguments: [0, 1])
     func `Certificates and passwords get what the rules and limits allow`(ioThreads: Int) async throws {
       let (security, directory) = (try await ClusterSecurity(), try TemporaryDirectory())
@@ -76,7 +65,9 @@ extension ReplicationTests {
       withExtendedLifetime(directory) {}
     }
 
-    @Test func `Any member creates a topic on its first use, for a client that may produce to it`() async throws {
+    @Test func `With I/O threads and TLS, members open their data lanes, and each creates a topic on its first use`()
+      async throws
+    {
       let security = try await ClusterSecurity()
       try (0..<3).map { "p, ann, new-\($0), produce\n" }.joined().appending("p, ann, other, consume\n")
         .write(toFile: security.policyFile, atomically: true, encoding: .utf8)
@@ -85,7 +76,11 @@ extension ReplicationTests {
         "security.protocol=ssl", "ssl.ca.location=\(ann.authorities)", "ssl.certificate.location=\(ann.certificate)",
         "ssl.key.location=\(ann.key)",
       ].map { "-X\($0)" }
-      try await withOrders(["LOGD_KAFKA_AUTO_CREATE": "4"], security: security) { cluster, _ in
+      try await withOrders(["LOGD_KAFKA_AUTO_CREATE": "4", "LOGD_IO_THREADS": "1"], security: security) { cluster, _ in
+        let gauge = #"proglog_peer_connections{direction="dialed",lane="data"}"#
+        for node in cluster.nodes {
+          try await eventually("\(node.name) has dialed both") { try await node.metric(gauge) == 2 ? () : nil }
+        }
         for (number, node) in cluster.nodes.enumerated() {
           for (topic, partitions) in [("new-\(number)", 4), ("other", 0)] {
             let listed = try await run("/usr/bin/kcat", ["-b", node.host, "-L", "-m", "60", "-t", topic] + options)
