@@ -47,7 +47,7 @@ struct RunawayTopicTests {
         try await produce(mebibytes: 1, to: "kept", cluster)
         let records = try await logctl("consume --topic kept", cluster).utf8.count / Self.record.utf8.count
         #expect(records == (mebibytes + 1) * Self.recordsInMebibyte)
-        try await eventually("all is well again") { () -> Void? in
+        try await eventually("all is well again", every: .milliseconds(200)) { () -> Void? in
           try await logctl("cluster status", cluster).contains("refused") ? nil : ()
         }
       }

@@ -160,8 +160,9 @@ class Sessions(unittest.TestCase):
     def test_a_right_of_the_policy_file_is_granted_and_revoked(self):
         session = Session(self.topic, user="bob")
         self.assertEqual(session.fetch(each(0)), each(DENIED))
-        (logins.FOLDER / "policy").write_text(f"p, bob, {self.name}, consume\n")
+        rights_support.reload("policy", f"p, bob, {self.name}, consume\n")
         await_answer("the right is granted", session.fetch, each(EMPTY), meanwhile=[each(DENIED)])
+        # Without a signal, to show that the node also reads its files unasked.
         (logins.FOLDER / "policy").write_text("p, bob, other, consume\n")
         await_answer("the right is revoked", session.fetch, each(DENIED), meanwhile=[{}])
 

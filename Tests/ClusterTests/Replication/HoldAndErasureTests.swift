@@ -28,7 +28,9 @@ struct HoldTests {
       for node in cluster.nodes where node.isRunning { try await node.crash() }
       for node in cluster.nodes { try await cluster.restart(node) }
       try await eventually("it leads") { try? await cluster.transferLeadership(to: away) }
-      try await eventually("it has planned") { (try? await away.metric("proglog_log_live_bytes")) ?? 0 > 0 ? () : nil }
+      try await eventually("it has planned", every: .milliseconds(200)) {
+        (try? await away.metric("proglog_log_live_bytes")) ?? 0 > 0 ? () : nil
+      }
       #expect(try await away.metric("proglog_retention_held_until_timestamp_seconds") > 0)
       #expect(await failure(of: "log merge", at: addresses).contains("on hold until"))
       #expect(try await logctl("cluster status --format json", at: addresses).contains(#""reason":"requested""#))
@@ -36,7 +38,7 @@ struct HoldTests {
       #expect(away.count("retention and merges are on hold") == 1)
 
       try await logctl("cluster resume", at: addresses)
-      try await eventually("it expires") {
+      try await eventually("it expires", every: .milliseconds(200)) {
         (try? await logctl("consume --topic brief", at: addresses)) == "" ? () : nil
       }
       #expect(try await !logctl("cluster status", at: addresses).contains("hold"))
@@ -62,7 +64,9 @@ struct HoldTests {
     for time in ["2d", "1d"] { try await logctl("cluster hold --for \(time)", at: new.rpcAddress) }
     #expect(try await logctl("consume", at: new.rpcAddress) == "expired\n")
     try await logctl("cluster hold --for 2s", at: new.rpcAddress)
-    try await eventually("it expires") { (try? await logctl("consume", at: new.rpcAddress)) == "" ? () : nil }
+    try await eventually("it expires", every: .milliseconds(200)) {
+      (try? await logctl("consume", at: new.rpcAddress)) == "" ? () : nil
+    }
     withExtendedLifetime((s3, directory)) {}
   }
 }
@@ -81,7 +85,7 @@ struct ErasureTests {
     try await logctl("produce --topic \(word)-keys --key k newer", at: addresses)
     try await logctl("topics delete \(word)-gone --purge --yes", at: addresses)
     try await logctl("topics alter \(word)-brief --retention-age 1s --yes", at: addresses)
-    try await eventually("it expires") {
+    try await eventually("it expires", every: .milliseconds(200)) {
       // It fails if the record expires while it reads.
       (try? await logctl("consume --topic \(word)-brief", at: addresses)) == "" ? () : nil
     }
@@ -137,7 +141,9 @@ struct ErasureTests {
       #expect(try await logctl("cluster status", at: address).contains("! erasure is overdue: the hold keeps"))
       #expect(try await !grep("SECRET", in: [node.dataDirectory]).isEmpty)
       try await logctl("cluster resume", at: address)
-      try await eventually("all is well") { try await node.metric("proglog_erasure_overdue") == 0 ? () : nil }
+      try await eventually("all is well", every: .milliseconds(200)) {
+        try await node.metric("proglog_erasure_overdue") == 0 ? () : nil
+      }
       #expect(try await grep("SECRET", in: [node.dataDirectory]) == "")
     }
   }

@@ -56,11 +56,17 @@ extension ReplicationTests {
         "LOGD_KAFKA_USERS_FILE": directory.file("users.yaml"), "LOGD_LIMITS_FILE": directory.file("limits.yaml"),
         "LOGD_IO_THREADS": "\(ioThreads)",
       ]
-      try await withOrders(nodes: 1, files, security: security) { _, addresses in
+      try await withOrders(nodes: 1, files, security: security) { cluster, addresses in
         let variables = files.merging([
           "CERTIFICATES": security.authority.directory.path, "POLICY": security.policyFile,
         ]) { $1 }
-        try await expectSuccess(of: start("security", addresses, variables))
+        let client = try start("security", addresses, variables)
+        // Unasked, the node would take up to ten seconds to read each file that the client writes.
+        try await eventually("the client ends", within: Self.timeout, every: .milliseconds(500)) { () -> Void? in
+          cluster.nodes[0].send(SIGHUP)
+          return client.isRunning ? nil : ()
+        }
+        try await expectSuccess(of: client)
       }
       withExtendedLifetime(directory) {}
     }

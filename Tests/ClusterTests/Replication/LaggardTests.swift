@@ -67,7 +67,7 @@ extension ReplicationTests {
           let received = try await follower.metric("proglog_peer_received_bytes_total{lane=\"data\"}")
           #expect(received < 32 << 20, "\(received) bytes were sent to a node that takes none")
           try disk.clear()
-          try await eventually("it has caught up") { () -> Void? in
+          try await eventually("it has caught up", every: .milliseconds(200)) { () -> Void? in
             let isReady = try await follower.get("\(follower.opsAddress)/readyz") == "ok\n\n200"
             let end = try await follower.metric("proglog_log_end_offset")
             return isReady && end == 3_000 ? () : nil
@@ -91,7 +91,7 @@ extension ReplicationTests {
     private func expectCause(_ follower: ClusterNode, _ cluster: LogdCluster) async throws {
       let read = try await follower.get("\(follower.httpAddress)/?offset=2999")
       #expect(read.hasSuffix("\n503") && read.contains("no space left"), "\(read)")
-      try await eventually("it is not ready, and says why") { () -> Void? in
+      try await eventually("it is not ready, and says why", every: .milliseconds(500)) { () -> Void? in
         let readiness = try await follower.get("\(follower.opsAddress)/readyz")
         return readiness.hasSuffix("503") && readiness.contains("no space left") ? () : nil
       }

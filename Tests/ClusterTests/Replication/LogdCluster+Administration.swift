@@ -25,7 +25,7 @@ extension LogdCluster {
 
   /// Waits until a node is a voter, in the life that it has now.
   func awaitJoined(_ node: ClusterNode) async throws {
-    try await eventually("\(node.name) votes") { () -> Void? in
+    try await eventually("\(node.name) votes", every: .milliseconds(100)) { () -> Void? in
       guard let own = try? await status(of: node), let report = try? await status(of: leader()) else { return nil }
       return report.members.contains { $0.identity == own.identity && $0.role == .voter } ? () : nil
     }

@@ -107,7 +107,9 @@ extension ReplicationTests {
           return nil
         }
         try await expectRecords(0..<16, at: addresses)
-        try await eventually("it is repaired") { try? await logctl("log verify", at: addresses) }
+        try await eventually("it is repaired", every: .milliseconds(200)) {
+          try? await logctl("log verify", at: addresses)
+        }
         #expect(try await logctl("log status", at: addresses).contains(victim.name))
       }
     }
@@ -119,7 +121,7 @@ extension ReplicationTests {
         let firstRound = try await cluster.status(of: cluster.nodes[0]).lastIndex
         try await write(1..<4, at: cluster.addresses)
         // A node makes a lost file again while it has the segments that it was made from.
-        try await eventually("the first round's segments are gone") {
+        try await eventually("the first round's segments are gone", every: .milliseconds(200)) {
           try await cluster.status(of: cluster.nodes[0]).firstIndex > firstRound ? () : nil
         }
         _ = try await cluster.nodes[0].stop()
@@ -128,7 +130,7 @@ extension ReplicationTests {
         try await cluster.restart(cluster.nodes[0])
         let second = cluster.makeNode()
         try await cluster.restart(second)
-        try await eventually("it says so") {
+        try await eventually("it says so", every: .milliseconds(200)) {
           try await second.get("\(second.opsAddress)/readyz").contains("not a full copy") ? () : nil
         }
         for path in ["?offset=0", "topics/audits?offset=0"] {
@@ -179,7 +181,9 @@ extension ReplicationTests {
         try await check(writing: writes..<writes)
         // A reader may take longer than these tombstones stay, so only the end counts.
         try await logctl("topics alter prices --max-compaction-lag 1s --tombstone-age 1s --yes", at: cluster.addresses)
-        try await eventually("only the map is left") { (try? await check(writing: writes..<writes)) == 0 ? () : nil }
+        try await eventually("only the map is left", every: .seconds(2)) {
+          (try? await check(writing: writes..<writes)) == 0 ? () : nil
+        }
       }
     }
 

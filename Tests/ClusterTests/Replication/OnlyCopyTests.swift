@@ -62,9 +62,13 @@ extension ReplicationTests.MergeTests {
         try await ClusterTests.logctl(command, at: cluster.addresses, input: input)
       }
       try await ask("topics create audits")
-      _ = try await eventually("the archive has a base") { try await bucket.keys(in: "bases").first }
+      _ = try await eventually("the archive has a base", every: .milliseconds(200)) {
+        try await bucket.keys(in: "bases").first
+      }
       try await ask("\(Self.produce) audits", input: Self.lines(0..<100))
-      try await eventually("a file is stored") { try await ask("log status").contains("object storage has") ? () : nil }
+      try await eventually("a file is stored", every: .milliseconds(200)) {
+        try await ask("log status").contains("object storage has") ? () : nil
+      }
       let key = try #require(try await bucket.keys(in: "files").first)
       let sound = try await bucket.flipBit(of: key)
       try await ask("\(Self.produce) audits", input: Self.lines(100..<600))
@@ -117,7 +121,7 @@ extension ReplicationTests.MergeTests {
       try await ClusterTests.logctl("topics create \(topic)", at: node.rpcAddress)
       try await ClusterTests.logctl("\(Self.produce) \(topic)", at: node.rpcAddress, input: Self.lines(0..<300))
     }
-    let key = try await eventually("the first file is evicted") {
+    let key = try await eventually("the first file is evicted", every: .milliseconds(200)) {
       try await bucket.keys(in: "files").first.flatMap { key in
         FileManager.default.fileExists(atPath: directory.file("data/" + key.split(separator: "/")[2])) ? nil : key
       }
@@ -125,7 +129,9 @@ extension ReplicationTests.MergeTests {
     // As when they have expired. The leader uploads a new one.
     let bases = try await bucket.keys(in: "bases")
     for base in bases { try await bucket.set(base, to: nil) }
-    _ = try await eventually("there is a new base") { try await bucket.keys(in: "bases").first }
+    _ = try await eventually("there is a new base", every: .milliseconds(200)) {
+      try await bucket.keys(in: "bases").first
+    }
     let sound = try await bucket.flipBit(of: key)
 
     let verified = try await logctl("log verify", at: node)

@@ -19,7 +19,7 @@ extension ReplicationTests.MergeTests {
       _ = try await ask("topics create audits")
       _ = try await ask("produce --quiet --max-batch-bytes 30000 --topic audits", input: Self.records)
       for node in cluster.nodes {
-        try await eventually("\(node.name) has evicted") {
+        try await eventually("\(node.name) has evicted", every: .milliseconds(200)) {
           try await node.metric("proglog_evicted_bytes_total") > 1_000_000 ? () : nil
         }
       }

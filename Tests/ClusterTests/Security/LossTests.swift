@@ -19,7 +19,7 @@ struct LossTests {
     try await NetworkNamespaces.with(5) { network in
       try await LogdCluster.with(5, in: network, security: security) { cluster in
         try await network.lose(Self.loss)
-        for node in cluster.nodes { try await probe(node) }
+        try await awaitProbes(of: cluster.nodes)
         for node in cluster.nodes { #expect(node.count("member failed") == 0, "\(node.story)") }
 
         let victim = try await cluster.leader()
@@ -32,7 +32,7 @@ struct LossTests {
         }
         victim.send(SIGCONT)
         for node in others {
-          try await eventually("\(node.name) sees \(victim.name) again") {
+          try await eventually("\(node.name) sees \(victim.name) again", every: .milliseconds(200)) {
             try await node.metric("proglog_gossip_members{status=\"alive\"}") == 5 ? () : nil
           }
         }
@@ -45,10 +45,13 @@ struct LossTests {
     }
   }
 
-  private func probe(_ node: ClusterNode) async throws {
-    let wanted = try await node.metric("proglog_gossip_probes_total") + Self.probes
-    try await eventually("\(node.name) has probed") {
-      try await node.metric("proglog_gossip_probes_total") >= wanted ? () : nil
+  private func awaitProbes(of nodes: [ClusterNode]) async throws {
+    var counts: [Int] = []
+    for node in nodes { counts.append(try await node.metric("proglog_gossip_probes_total")) }
+    for (node, before) in zip(nodes, counts) {
+      try await eventually("\(node.name) has probed", every: .milliseconds(500)) {
+        try await node.metric("proglog_gossip_probes_total") >= before + Self.probes ? () : nil
+      }
     }
   }
 }
