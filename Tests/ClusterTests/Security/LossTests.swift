@@ -9,7 +9,7 @@ import Testing
 struct LossTests {
   private static let loss = 0.1
   /// Probes of each node in which nobody is to be taken for dead: each goes to another member, once a second.
-  private static let probes = 10
+  private static let probes = 50
 
   @Test(
     "of five nodes that lose a tenth of all packets none is taken for dead, but for one that is stopped, until it is back"
