@@ -85,6 +85,24 @@ import Testing
     #expect(erasure.target?.waitsForReaders == (runningDays < 2))
   }
 
+  @Test(arguments: [Int64(0), 30, -30], [Int64(0), 6, 8])
+  func `What a sweep leaves is reported at its deadline, however the clock has stepped`(stepDays: Int64, days: Int64) {
+    var history = ClockHistory()
+    history.run(until: day(100))
+    history.step(to: day(100 + stepDays), hold: nil)
+    func ages(after days: Int64) -> Ages {
+      let now = day(100 + stepDays + days)
+      return Ages(history, now: now, quorum: QuorumTime(ofOnlyVoter: now))
+    }
+    let then = ages(after: 0)
+    let left = Erasure.Remainder("p", appended: then.date(of: day(99)), found: then.now, reason: "a batch stays")
+    var erasure = Erasure(Self.schedule, erasedBefore: nil, now: then.now)
+    erasure.advance(committed, requested: LogIndex(1), ages: then)
+    erasure.planned(remainingBytes: 0, remainders: [left], by: committed.state)
+    erasure.confirm(by: [("a", Self.clean)], neededFrom: LogIndex(20))
+    #expect(erasure.problem(isHeld: false, ages: ages(after: days)) == (days < 8 ? nil : "in p, a batch stays"))
+  }
+
   @Test(arguments: [Int64(1), 3]) func `A hold does not use up a sweep's wait for the archive`(daysAfter: Int64) {
     var erasure = Erasure(Self.schedule, erasedBefore: day(96), now: day(100))
     sweep(&erasure, on: 100, left: 1)

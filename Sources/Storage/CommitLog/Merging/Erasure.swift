@@ -28,13 +28,20 @@ package struct Erasure: Sendable {
 
   /// Removed records that a sweep had to leave, because they cannot go without others.
   package struct Remainder: Sendable {
-    /// They were appended by this time, and so were not removed much earlier.
+    /// They were appended by this date, and so were not removed much earlier.
     let appended: Timestamp
+    /// The time at which ``Ages`` gave that date. No clock may have shown the date itself, so it cannot be dated again.
+    private let found: Timestamp
     let text: String
 
-    init(_ partition: String, appended: Timestamp, reason: String) {
+    init(_ partition: String, appended: Timestamp, found: Timestamp, reason: String) {
       self.appended = appended
+      self.found = found
       text = "in \(partition), \(reason)"
+    }
+
+    fileprivate func age(by ages: Ages) -> Duration {
+      .microseconds(found.microseconds - appended.microseconds) + ages.calendarAge(of: found)
     }
   }
 
@@ -197,7 +204,7 @@ package struct Erasure: Sendable {
         + "'logctl topics delete \(oldestDeleted.name) --purge' erases it"
     }
     guard let sweep, ages.calendarAge(of: erasedBefore) + doubt > schedule.diskDeadline else {
-      return remainders.first.flatMap { ages.calendarAge(of: $0.appended) > schedule.diskDeadline ? remainder : nil }
+      return remainders.first.flatMap { $0.age(by: ages) > schedule.diskDeadline ? remainder : nil }
     }
     if !sweep.isMerging {
       return "\(sweep.unfinishedMembers.joined(separator: ", ")) may still have removed records: start such a member, "

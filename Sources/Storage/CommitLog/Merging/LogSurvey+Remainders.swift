@@ -9,6 +9,7 @@ extension LogSurvey {
     fileprivate let name: String
     fileprivate let start: Offset
     fileprivate let appended: Timestamp
+    fileprivate let found: Timestamp
 
     /// Blocks on the disk, and throws ``LogError/needsChunks(_:)`` for a batch in object storage.
     package func remainder(in log: Log) throws -> Erasure.Remainder? {
@@ -16,7 +17,7 @@ extension LogSurvey {
         try !LogSurvey.offsetsOfRecords(in: batch).clamped(to: Offset(0)..<start).isEmpty
       else { return nil }
       return Erasure.Remainder(
-        name, appended: appended,
+        name, appended: appended, found: found,
         reason: "deleted records share a batch with offset \(start): they go when a trim, retention or the queues "
           + "remove the records before offset \(batch.nextOffset)")
     }
@@ -34,20 +35,21 @@ extension LogSurvey {
       let name = "partition \(indices[0].index) of topic \(topic)"
       if before.startOffset > Offset(0) {
         suspects.append(
-          MovedStart(partition: number, name: name, start: history.start, appended: first.times.upperBound))
+          MovedStart(
+            partition: number, name: name, start: history.start, appended: first.times.upperBound, found: ages.now))
       }
       guard history.settings.needsKeys else { continue }
       let stableEnd = state.transactions.stableEnd(of: partition)
       let wantedEnd = min(before.nextOffset, history.cleanableEnd(stableEnd: Offset(.max), now: ages.now))
       if history.cleanableEnd(stableEnd: stableEnd, now: ages.now) < wantedEnd {
         let reason = "compaction waits for the open transaction at offset \(stableEnd): try again when that has ended"
-        found.append(Erasure.Remainder(name, appended: ages.now, reason: reason))
+        found.append(Erasure.Remainder(name, appended: ages.now, found: ages.now, reason: reason))
       }
       let finished = target.finishedJobs[number] ?? OffsetSet()
       if let run = history.runs.first(where: { $0.run.bytes > 0 && hasOldJobs(of: finished, in: $0.run) })?.run {
         let reason =
           "the topic is compacted, so its finished jobs wait for offset \(history.start): see 'logctl topics describe'"
-        found.append(Erasure.Remainder(name, appended: run.times.upperBound, reason: reason))
+        found.append(Erasure.Remainder(name, appended: run.times.upperBound, found: ages.now, reason: reason))
       }
     }
     return (found, suspects)
