@@ -1,3 +1,6 @@
+/// The most that a slow look delays the next one.
+private let longestRest = Duration.milliseconds(200)
+
 /// Waits until `condition` gives a value.
 ///
 /// - Parameter interval: between two looks; longer where a look costs what the test measures.
@@ -9,10 +12,12 @@ package func eventually<Value>(
 ) async throws -> Value {
   let deadline = ContinuousClock.now + limit
   while true {
+    let began = ContinuousClock.now
     if let value = try await condition() { return value }
     guard ContinuousClock.now < deadline else {
       throw NeverHappened(description: "\(what): not within \(limit)")
     }
-    try await Task.sleep(for: interval)
+    // A look that starts a program would otherwise take a whole processor from the servers that it waits for.
+    try await Task.sleep(for: max(interval, min(began.duration(to: .now) * 2, longestRest)))
   }
 }

@@ -16,6 +16,8 @@ from typing import TypeVar
 
 # Seconds. Only a failing test waits that long.
 TIMEOUT = 120
+# The most seconds by which a slow attempt delays the next one.
+LONGEST_REST = 0.2
 PORT_KINDS = ("gossip", "rpc", "http", "ops", "kafka")
 EPHEMERAL_PORTS = dict.fromkeys(PORT_KINDS, 0)
 # Tests write little. Benchmarks keep the default.
@@ -31,6 +33,7 @@ def eventually(what: str, attempt: Callable[[], Result | None], seconds: float =
     deadline = time.monotonic() + seconds
     failure = None
     while True:
+        began = time.monotonic()
         try:
             if result := attempt():
                 return result
@@ -40,7 +43,8 @@ def eventually(what: str, attempt: Callable[[], Result | None], seconds: float =
             failure = error
         if time.monotonic() >= deadline:
             raise AssertionError(f"never happened: {what}") from failure
-        time.sleep(every)
+        # An attempt that starts a program would otherwise take a whole processor from the servers that it waits for.
+        time.sleep(max(every, min(2 * (time.monotonic() - began), LONGEST_REST)))
 
 
 def await_answer(what: str, ask: Callable[[], Result], expected: Result, meanwhile: Container[Result]) -> None:
