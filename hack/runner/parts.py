@@ -79,8 +79,9 @@ PLANTED = [
     r"MirrorTests\.MirrorSimulationTests/`The faults of other copiers",
 ]
 CLUSTERS = [r"ClusterTests\.ReplicationTests"]
-EARLY_CLUSTERS = [r"ClusterTests\.ReplicationTests/[A-J]"]
-MIDDLE_CLUSTERS = [r"ClusterTests\.ReplicationTests/M"]
+EARLY_CLUSTERS = [r"ClusterTests\.ReplicationTests/[A-F]"]
+MIDDLE_CLUSTERS = [r"ClusterTests\.ReplicationTests/[G-JL]"]
+LATE_CLUSTERS = [r"ClusterTests\.ReplicationTests/Me"]
 KAFKA = [r"ClusterTests\.ReplicationTests/KafkaTests"]
 ORACLE = [r"ClusterTests\.ReplicationTests/KafkaTests/Oracle"]
 FAILOVER = [r"ClusterTests\.ReplicationTests/ClientTests/faults\("]
@@ -112,15 +113,16 @@ BASIC = [
         excluded=GRPC_CLIENTS + API_SERVER,
         width=24 * PROCESSORS,
     ),
-    Part("oracle", ORACLE),
     Part("failover", FAILOVER),
-    Part("gossip", GOSSIP_NODES),
+    # Gossip's tests only wait.
+    Part("gossip", GOSSIP_NODES, schedule=Schedule.WITH_NEXT),
+    Part("oracle", ORACLE),
     # These have a minute or less, and would wait about as long for a thread among tests that compute.
     Part("timed", TIMED),
-    Part("files", tests_of("Archive"), excluded=TIMED + STORAGE),
+    Part("files", tests_of("Archive"), excluded=TIMED + STORAGE, schedule=Schedule.WITH_NEXT),
     # These compute, but within time limits.
-    Part("properties", tests_of("Authorization FuzzCorpus"), excluded=TIMED, width=COMPUTING_WIDTH),
     Part("logic", tests_of("CommitLog Compression"), excluded=STORAGE, width=COMPUTING_WIDTH),
+    Part("properties", tests_of("Authorization FuzzCorpus"), excluded=TIMED, width=COMPUTING_WIDTH),
 ]
 
 SYSTEM = [
@@ -131,20 +133,22 @@ SYSTEM = [
     Part("grpc", GRPC_CLIENTS, width=24 * PROCESSORS),
     # More nodes at once would keep each other waiting for longer than their clients wait, and finish no sooner.
     Part("processes", tests_of("Cluster"), excluded=CLUSTERS, width=3 * PROCESSORS),
-    # Many of these have three nodes and several clients.
+    # Many of these have three nodes and several clients. They need only the programs, so they run while the other tests are built.
     Part("python", width=PROCESSORS + 1),
-    # A cluster uses half a processor, so the suites run in three parts of about equal length.
+    # A cluster uses a third of a processor, so the suites run in four parts of about equal length.
     Part("clusters-1", EARLY_CLUSTERS, excluded=FAILOVER, schedule=Schedule.WITH_NEXT),
-    Part("clusters-2", CLUSTERS, excluded=EARLY_CLUSTERS + MIDDLE_CLUSTERS + KAFKA, schedule=Schedule.WITH_NEXT),
-    Part("clusters-3", MIDDLE_CLUSTERS),
+    Part("clusters-2", MIDDLE_CLUSTERS, schedule=Schedule.WITH_NEXT),
+    Part("clusters-3", LATE_CLUSTERS, schedule=Schedule.WITH_NEXT),
+    Part("clusters-4", CLUSTERS, excluded=EARLY_CLUSTERS + MIDDLE_CLUSTERS + LATE_CLUSTERS + KAFKA),
+    # Serf's agents mostly wait.
+    Part("serf", SERF, schedule=Schedule.WITH_NEXT),
     # These have many clients, which would slow all other processes down.
     Part("kafka", KAFKA, excluded=ORACLE),
     Part("storage", STORAGE),
-    # Serf's agents mostly wait, so the tests of the scripts run beside them.
-    Part("serf", SERF, schedule=Schedule.WITH_NEXT),
+    # The tests of the scripts have no time limits, so they run while Kubernetes and its first pods start.
     Part("manual", schedule=Schedule.WITH_NEXT),
     Part("runner", schedule=Schedule.WITH_NEXT),
-    Part("shell"),
+    Part("shell", schedule=Schedule.WITH_NEXT),
     Part("pods", tests_of("Kubernetes")),
     Part("api-server", API_SERVER),
 ]
@@ -159,7 +163,7 @@ GROUPS = {
     "all": {part.name for part in PARTS},
     "unit": {part.name for part in PARTS} - KUBERNETES - SCRIPTS,
     "programs": REAL_NODES | {"logctl", "manual"},
-    "clusters": {"clusters-1", "clusters-2", "clusters-3"},
+    "clusters": {"clusters-1", "clusters-2", "clusters-3", "clusters-4"},
     "operator": {"operator-1", "operator-2"},
     "scripts": SCRIPTS,
     "kube": KUBERNETES,

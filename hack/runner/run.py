@@ -17,6 +17,7 @@ PYTEST = [".venv/bin/python", "-B", "-m", "pytest"]
 NO_TESTS = 5
 # This target has logd, logctl and proglog-operator.
 PROGRAM = "CombinedMain"
+BUILD_PROGRAM = ["hack/quick", "build", "--product", "proglog"]
 
 
 class Abort(Exception):
@@ -42,6 +43,7 @@ class Run:
         self._reports: list[report.StepReport] = []
         self._tests: list[str] = []
         self._has_cluster = False
+        self._beside_build: Step | None = None
         self._folder = Path(".build/reports") / name
         shutil.rmtree(self._folder, ignore_errors=True)
         self._folder.mkdir(parents=True)
@@ -107,16 +109,35 @@ class Run:
         if not targets:
             return
         if targets == {PROGRAM}:
-            self._require("build", ["hack/quick", "build", "--product", "proglog"])
+            self._require("build", BUILD_PROGRAM)
         else:
-            self._require("build", ["hack/quick", "build", "--build-tests", "--only", ",".join(sorted(targets))])
+            prefix = []
+            if python := next((part for part in chosen if part.name == "python"), None):
+                self._require("programs", BUILD_PROGRAM)
+                output("sync")
+                self._beside_build = self._add(self._start(python, []))
+                self._beside_build.report.note = "beside the build"
+                prefix = [LOW_PRIORITY]
+            only = ",".join(sorted(targets))
+            self._require("build", [*prefix, "hack/quick", "build", "--build-tests", "--only", only])
             self._tests = output("hack/quick", "run-tests", "--list-tests", "--verbose").splitlines()
+
+    def _finish_build(self) -> None:
+        if self._beside_build:
+            wait([self._beside_build], self._steps)
         # The build has left gigabytes for the disk to write, behind which every fdatasync of the tests would wait.
         output("sync")
 
     def _run_parts(self, chosen: Sequence[Part]) -> None:
         foreground: list[Step] = []
+        first = next(
+            (part for part in chosen if part.schedule is not Schedule.BACKGROUND and part.name != "parts"), None
+        )
         for position, part in enumerate(chosen):
+            if part is first:
+                self._finish_build()
+            if part.name == "python" and self._beside_build:
+                continue
             if part.name == "parts":
                 problems = "\n".join(parts.coverage_problems(parts.PARTS, self._tests))
                 self._record("parts", [Failure("hack/runner/parts.py is out of date", problems)] if problems else [])

@@ -78,7 +78,7 @@ def test_make_test_installs_and_builds_its_share_and_stops_at_a_broken_build():
 
 def test_make_test_system_builds_everything():
     run("make", "test-system", "BUILD_ERROR=stop", passes=False)
-    assert read("calls") == "hack/deps\n"
+    assert read("calls").startswith("hack/deps\n")
     assert read("built") == "all"
 
 
@@ -96,12 +96,25 @@ def test_a_failure_shows_at_once_and_at_the_end_and_later_parts_run():
     "names, first, second",
     [
         ("simulations files", "RaftTests.A", "ArchiveTests.A"),
-        ("clusters-1 clusters-2", "ClusterTests.ReplicationTests/A", "ClusterTests.ReplicationTests/Z"),
+        ("clusters-1 clusters-2", "ClusterTests.ReplicationTests/A", "ClusterTests.ReplicationTests/G"),
     ],
 )
 def test_parts_overlap(names, first, second):
     declare(f"{first}/waits", f"{second}/opens")
     assert "2 passed" in run("hack/test", *names.split())
+
+
+def test_python_runs_while_the_swift_tests_are_built_and_ends_before_they_begin():
+    declare("LogctlTests.A/works")
+    Path("test_a.py").write_text(
+        "import pathlib, time\n"
+        "def test_opens():\n"
+        "    pathlib.Path('gate').touch()\n"
+        "    while 'Logctl' not in pathlib.Path('built').read_text(): time.sleep(0.05)\n"
+    )
+    output = run("env", "BUILD_WAITS=1", "hack/test", "logctl", "python")
+    assert "2 passed" in output
+    assert output.index("ok     python") < output.index("ok     logctl")
 
 
 @pytest.mark.parametrize(
