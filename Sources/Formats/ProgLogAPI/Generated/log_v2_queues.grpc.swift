@@ -190,7 +190,7 @@ extension Log_V2_Queues {
         /// >
         /// > Acknowledges, and lets another queue deliver records again that it has finished, both or neither. A worker on a dead-letter topic
         /// > sends jobs back with it, and no other reader of their topic sees them twice. It also needs the rights to use that queue, and to
-        /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED. Release 0.3.0 does not have it.
+        /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Log_V2_AcknowledgeAndRequeueRequest` message.
@@ -348,7 +348,7 @@ extension Log_V2_Queues {
         /// >
         /// > Acknowledges, and lets another queue deliver records again that it has finished, both or neither. A worker on a dead-letter topic
         /// > sends jobs back with it, and no other reader of their topic sees them twice. It also needs the rights to use that queue, and to
-        /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED. Release 0.3.0 does not have it.
+        /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Log_V2_AcknowledgeAndRequeueRequest` message.
@@ -479,7 +479,7 @@ extension Log_V2_Queues.ClientProtocol {
     /// >
     /// > Acknowledges, and lets another queue deliver records again that it has finished, both or neither. A worker on a dead-letter topic
     /// > sends jobs back with it, and no other reader of their topic sees them twice. It also needs the rights to use that queue, and to
-    /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED. Release 0.3.0 does not have it.
+    /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Log_V2_AcknowledgeAndRequeueRequest` message.
@@ -616,7 +616,7 @@ extension Log_V2_Queues.ClientProtocol {
     /// >
     /// > Acknowledges, and lets another queue deliver records again that it has finished, both or neither. A worker on a dead-letter topic
     /// > sends jobs back with it, and no other reader of their topic sees them twice. It also needs the rights to use that queue, and to
-    /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED. Release 0.3.0 does not have it.
+    /// > read and write that topic. If any lock has ended, it fails with LOCK_ENDED.
     ///
     /// - Parameters:
     ///   - message: request message to send.

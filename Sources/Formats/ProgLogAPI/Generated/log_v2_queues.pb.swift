@@ -131,7 +131,7 @@ package nonisolated struct Log_V2_Acknowledgement: Sendable {
     /// The lock begins anew, and the receipt stays valid.
     case renew // = 4
 
-    /// As ACTION_RELEASE, but the delivery does not count. Release 0.3.0 refuses it.
+    /// As ACTION_RELEASE, but the delivery does not count.
     case postpone // = 5
     case UNRECOGNIZED(Int)
 

@@ -351,7 +351,7 @@ extension Proglog_Admin_V1_Queues {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Lists the locked jobs, and those that wait for a retry. Release 0.3.0 has neither this method nor the next two.
+        /// > Lists the locked jobs, and those that wait for a retry.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_ListJobsRequest` message.
@@ -693,7 +693,7 @@ extension Proglog_Admin_V1_Queues {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Lists the locked jobs, and those that wait for a retry. Release 0.3.0 has neither this method nor the next two.
+        /// > Lists the locked jobs, and those that wait for a retry.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_ListJobsRequest` message.
@@ -1036,7 +1036,7 @@ extension Proglog_Admin_V1_Queues.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Lists the locked jobs, and those that wait for a retry. Release 0.3.0 has neither this method nor the next two.
+    /// > Lists the locked jobs, and those that wait for a retry.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Proglog_Admin_V1_ListJobsRequest` message.
@@ -1377,7 +1377,7 @@ extension Proglog_Admin_V1_Queues.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Lists the locked jobs, and those that wait for a retry. Release 0.3.0 has neither this method nor the next two.
+    /// > Lists the locked jobs, and those that wait for a retry.
     ///
     /// - Parameters:
     ///   - message: request message to send.
