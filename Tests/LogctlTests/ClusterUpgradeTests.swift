@@ -30,6 +30,13 @@ struct ClusterUpgradeTests {
     #expect(try self.upgrade(2, 2, nil).target == nil)
   }
 
+  @Test("a member that is too old for the present version is named")
+  func leftBehind() {
+    #expect(self.upgrade(6, 6, nil).withoutTarget == "the cluster has version 6, the newest that its members support")
+    #expect(
+      self.upgrade(6, 6, 5).withoutTarget == "the cluster has version 6 already: install the new release on log-1")
+  }
+
   @Test("members that are too old, or do not answer, stand in the way by name")
   func obstacles() {
     let error = #expect(throws: ClusterRefusal.self) { try self.upgrade(1, 2, 1, nil).target }

@@ -36,6 +36,7 @@ struct ClusterViewTests {
     report.isConfigurationCommitted = true
     report.tls = NodeTLSReport()
     report.clusterVersion = 6
+    report.supportedVersion = 6
     change(&report)
     return report
   }
@@ -104,6 +105,28 @@ struct ClusterViewTests {
         "the cluster has version \(version), and this release serves clients only from version 6 on: "
           + "run 'logctl cluster upgrade'"
       ])
+  }
+
+  @Test(
+    "a member of an older release is named, before and after the version is raised",
+    arguments: [
+      (
+        5,
+        "the cluster has version 5, and this release serves clients only from version 6 on: install the new release on b"
+      ),
+      (
+        6,
+        "b answers, and takes none of the 7 entries that it lacks: it supports only version 5, and the cluster has version 6: install the new release there"
+      ),
+    ] as [(UInt32, String)])
+  func olderMember(version: UInt32, problem: String) throws {
+    var members = [member("a", isLeader: true), member("b", .learner, lag: 7)]
+    members[1].progress?.refusesEntries = version == 6
+    let view = ClusterView([
+      try answer(report("a", members, state: .leader, leader: "a") { $0.clusterVersion = version }),
+      try answer(report("b", [], leader: "a") { $0.supportedVersion = 5 }),
+    ])
+    #expect(view.problems == [problem])
   }
 
   @Test("a member that refuses entries is named with what it says itself, or with what it may be")

@@ -31,8 +31,7 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
       let upgrade = ClusterUpgrade(try await leader { try await $0.versions(at: $1) })
       try Terminal.write(Array(upgrade.table.utf8), to: STDOUT_FILENO)
       guard let version = try upgrade.target else {
-        return try Terminal.say(
-          "the cluster has version \(upgrade.versions.present), the newest that its members support")
+        return try Terminal.say(upgrade.withoutTarget)
       }
       if !self.yes {
         try Terminal.say("There is no way back: nodes of older releases can then no longer be part of the cluster.")
@@ -63,6 +62,15 @@ struct ClusterUpgrade {
             member.supported.map { "version \($0)" } ?? "no answer", member.address,
           ]
         })
+  }
+
+  /// What to say if there is no newer version.
+  var withoutTarget: String {
+    let present = self.versions.present
+    let older = self.versions.members.filter { $0.supported ?? present < present }.map(\.identity.name)
+    return older.isEmpty
+      ? "the cluster has version \(present), the newest that its members support"
+      : "the cluster has version \(present) already: install the new release on \(older.joined(separator: ", "))"
   }
 
   /// The version to raise the cluster to; `nil`: it has the newest one.

@@ -62,16 +62,23 @@ struct ClusterView {
     self.hold = best?.retention?.holdInForce
     let problems = ClusterProblems(best: best, reports: reports).list { Self.absence(of: $0, answers) }
     let ofStrangers = strangers.map { Self.problem(ofStranger: $0, best: best) }
-    self.problems = quorum.problems + Self.versionProblems(of: best) + problems.map(\.sentence) + ofStrangers
+    self.problems =
+      quorum.problems + Self.versionProblems(of: best, reports: reports) + problems.map(\.sentence) + ofStrangers
   }
 
-  private static func versionProblems(of best: NodeReport?) -> [String] {
+  private static func versionProblems(of best: NodeReport?, reports: [NodeReport]) -> [String] {
     let oldest = ClusterVersion.oldestServed.rawValue
     // A node that does not know what is committed reports version 1.
-    guard best?.state == .leader, let version = best?.clusterVersion, version < oldest else { return [] }
+    guard let best, best.state == .leader, best.clusterVersion < oldest else { return [] }
+    let older = best.members.map(\.identity).filter { member in
+      reports.contains { $0.identity == member && $0.supportedVersion < oldest }
+    }
+    let step =
+      older.isEmpty
+      ? "run 'logctl cluster upgrade'" : "install the new release on \(older.map(\.name).joined(separator: ", "))"
     return [
-      "the cluster has version \(version), and this release serves clients only from version \(oldest) on: "
-        + "run 'logctl cluster upgrade'"
+      "the cluster has version \(best.clusterVersion), and this release serves clients only from version \(oldest) on: "
+        + step
     ]
   }
 

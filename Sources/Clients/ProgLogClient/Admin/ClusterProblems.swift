@@ -52,7 +52,7 @@ package struct ClusterProblems {
     for member in self.members {
       let own = self.report(of: member)
       if own == nil, let sentence = absence(member) { problems.append(ClusterProblem(.transition, sentence)) }
-      problems += MemberProblems(member: member, own: own).list
+      problems += MemberProblems(member: member, own: own, clusterVersion: self.best?.clusterVersion ?? 1).list
     }
     problems += self.ofEachNode(.archive) { $0.remote?.problem.nonEmpty }
     problems += self.ofEachNode(.other) { $0.clockProblem }

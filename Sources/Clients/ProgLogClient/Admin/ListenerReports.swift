@@ -24,7 +24,7 @@ package struct ListenerReports {
       guard !lacking.isEmpty else { return nil }
       return
         "the Kafka listener \(name) waits for \(lacking.joined(separator: ", ")): while a member without it leads, "
-        + "its clients have no leader; give all members the same listeners"
+        + "its clients have no leader; upgrade those members if they are older, and give all members the same listeners"
     }
   }
 

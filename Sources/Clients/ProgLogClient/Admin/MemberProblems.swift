@@ -6,6 +6,7 @@ struct MemberProblems {
   let member: ClusterMember
   /// The member's own report, if it answered.
   let own: NodeReport?
+  let clusterVersion: UInt32
 
   private var name: String { self.member.identity.name }
 
@@ -46,9 +47,13 @@ struct MemberProblems {
     return nil
   }
 
-  /// As the member says, if it is of a version that does.
   private var cause: String {
-    self.own?.problem
+    // Such a release takes the newer entries for damaged ones.
+    if let own, own.supportedVersion < self.clusterVersion {
+      return "it supports only version \(own.supportedVersion), and the cluster has version \(self.clusterVersion): "
+        + "install the new release there"
+    }
+    return self.own?.problem
       ?? "its disk is full, or a batch is larger than its max-store-bytes, or than its version takes; its log says which"
   }
 
