@@ -102,15 +102,16 @@ class Clocks(unittest.TestCase):
         self.restart(0)
         self.assertNotIn("down for", str(self.status()))
         write("events", ["right"])
-        logctl("cluster", "confirm-date", "--yes")
         self.await_retention()
-        logctl("topics", "undelete", "deleted")
-        self.assertEqual((values("fresh"), values("deleted")), (records, records))
-
         # A timestamp from the future must not keep its record for a year.
         self.assertEqual(values("events"), ["ahead", "right"])
         logctl("topics", "alter", "events", "--retention-age=1s", "--yes")
         eventually("they expire", lambda: values("events") == [], every=0.2)
+
+        logctl("cluster", "confirm-date", "--yes")
+        self.await_retention()
+        logctl("topics", "undelete", "deleted")
+        self.assertEqual((values("fresh"), values("deleted")), (records, records))
 
     def test_steps_of_the_clock_purge_no_topic_and_end_no_hold(self):
         self.start()
