@@ -129,7 +129,7 @@ SYSTEM = [
     Part("parts"),
     background("planted", PLANTED),
     background("crashes", CRASHES),
-    # This fills Go's build cache, before tests with many processes need it.
+    # This fills Go's build cache with gRPC, before tests with many processes need it.
     Part("grpc", GRPC_CLIENTS, width=24 * PROCESSORS),
     # More nodes at once would keep each other waiting for longer than their clients wait, and finish no sooner.
     Part("processes", tests_of("Cluster"), excluded=CLUSTERS, width=3 * PROCESSORS),

@@ -17,6 +17,9 @@ PYTEST = [".venv/bin/python", "-B", "-m", "pytest"]
 NO_TESTS = 5
 # This target has logd, logctl and proglog-operator.
 PROGRAM = "CombinedMain"
+QUICK_PROGRAMS = Path(".build/quick/release")
+# All but the first are links to it.
+PROGRAM_NAMES = ["proglog", "logd", "logctl", "kubectl-proglog", "proglog-operator"]
 BUILD_PROGRAM = ["hack/quick", "build", "--product", "proglog"]
 
 
@@ -49,7 +52,7 @@ class Run:
         self._folder.mkdir(parents=True)
         # Swift Testing takes any file for a terminal.
         self._variables = {"PATH": f"{Path.cwd()}/.venv/bin:{os.environ['PATH']}", "NO_COLOR": "1"}
-        self._programs = os.environ.get("PROGLOG_PROGRAMS") or f"{Path.cwd()}/.build/quick/release"
+        self._programs = os.environ.get("PROGLOG_PROGRAMS") or str(QUICK_PROGRAMS.absolute())
         if is_release:
             self._programs = f"{Path.cwd()}/.build/release"
             self._variables["PROGLOG_PROGRAMS"] = self._programs
@@ -114,6 +117,7 @@ class Run:
             prefix = []
             if python := next((part for part in chosen if part.name == "python"), None):
                 self._require("programs", BUILD_PROGRAM)
+                self._keep_programs()
                 output("sync")
                 self._beside_build = self._add(self._start(python, []))
                 self._beside_build.report.note = "beside the build"
@@ -121,6 +125,16 @@ class Run:
             only = ",".join(sorted(targets))
             self._require("build", [*prefix, "hack/quick", "build", "--build-tests", "--only", only])
             self._tests = output("hack/quick", "run-tests", "--list-tests", "--verbose").splitlines()
+
+    def _keep_programs(self) -> None:
+        """Gives Python's tests programs that the next build cannot replace, as it would after an edit."""
+        if self._programs == str(QUICK_PROGRAMS.absolute()):
+            folder = QUICK_PROGRAMS.with_name("tested")
+            shutil.rmtree(folder, ignore_errors=True)
+            folder.mkdir()
+            for name in PROGRAM_NAMES:
+                shutil.copy(QUICK_PROGRAMS / name, folder, follow_symlinks=False)
+            self._programs = str(folder.absolute())
 
     def _finish_build(self) -> None:
         if self._beside_build:
@@ -205,7 +219,7 @@ class Run:
 
     def _require(self, name: str, command: Sequence[str]) -> None:
         if not self._passes(name, command):
-            raise Abort(f"no test ran, because the step '{name}' failed")
+            raise Abort(f"no further test ran, because the step '{name}' failed")
 
     def _record(self, name: str, failures: Iterable[Failure]) -> None:
         """Reports a check that needs no process."""
