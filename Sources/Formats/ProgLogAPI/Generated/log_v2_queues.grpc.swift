@@ -117,7 +117,7 @@ extension Log_V2_Queues {
         /// > Source IDL Documentation:
         /// >
         /// > Locks records for the caller, and answers as soon as there is one. A lock ends with its acknowledgement or after
-        /// > `lock_milliseconds`, and before cluster version 5 also with a change of leader.
+        /// > `lock_milliseconds`.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Log_V2_ReceiveRequest` message.
@@ -242,7 +242,7 @@ extension Log_V2_Queues {
         /// > Source IDL Documentation:
         /// >
         /// > Locks records for the caller, and answers as soon as there is one. A lock ends with its acknowledgement or after
-        /// > `lock_milliseconds`, and before cluster version 5 also with a change of leader.
+        /// > `lock_milliseconds`.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Log_V2_ReceiveRequest` message.
@@ -388,7 +388,7 @@ extension Log_V2_Queues.ClientProtocol {
     /// > Source IDL Documentation:
     /// >
     /// > Locks records for the caller, and answers as soon as there is one. A lock ends with its acknowledgement or after
-    /// > `lock_milliseconds`, and before cluster version 5 also with a change of leader.
+    /// > `lock_milliseconds`.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Log_V2_ReceiveRequest` message.
@@ -513,7 +513,7 @@ extension Log_V2_Queues.ClientProtocol {
     /// > Source IDL Documentation:
     /// >
     /// > Locks records for the caller, and answers as soon as there is one. A lock ends with its acknowledgement or after
-    /// > `lock_milliseconds`, and before cluster version 5 also with a change of leader.
+    /// > `lock_milliseconds`.
     ///
     /// - Parameters:
     ///   - message: request message to send.

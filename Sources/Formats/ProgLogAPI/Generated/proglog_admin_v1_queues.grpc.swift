@@ -374,7 +374,7 @@ extension Proglog_Admin_V1_Queues {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Drops the jobs that wait for a worker or a retry, and before cluster version 5 also the locked ones. Workers can go on.
+        /// > Drops the jobs that wait for a worker or a retry. Workers can go on.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_PurgeQueueRequest` message.
@@ -727,7 +727,7 @@ extension Proglog_Admin_V1_Queues {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Drops the jobs that wait for a worker or a retry, and before cluster version 5 also the locked ones. Workers can go on.
+        /// > Drops the jobs that wait for a worker or a retry. Workers can go on.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Proglog_Admin_V1_PurgeQueueRequest` message.
@@ -1065,7 +1065,7 @@ extension Proglog_Admin_V1_Queues.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Drops the jobs that wait for a worker or a retry, and before cluster version 5 also the locked ones. Workers can go on.
+    /// > Drops the jobs that wait for a worker or a retry. Workers can go on.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Proglog_Admin_V1_PurgeQueueRequest` message.
@@ -1410,7 +1410,7 @@ extension Proglog_Admin_V1_Queues.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Drops the jobs that wait for a worker or a retry, and before cluster version 5 also the locked ones. Workers can go on.
+    /// > Drops the jobs that wait for a worker or a retry. Workers can go on.
     ///
     /// - Parameters:
     ///   - message: request message to send.
