@@ -29,7 +29,7 @@ let swiftSettings: [SwiftSetting] =
   ] + warningSettings + (buildsFuzzers ? [.unsafeFlags(["-sanitize=fuzzer,address"])] : [])
   + (buildsRelease ? [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])] : [])
 
-/// `hack/quick` optimises the targets in which tests spend more time than that takes. Assertions and their messages stay.
+/// `hack/quick` optimises the small targets in which tests spend more time than that takes. Assertions and their messages stay.
 let hotSettings: [SwiftSetting] =
   swiftSettings
   // Through the frontend, to come after the script's -Onone.
@@ -316,7 +316,7 @@ let coresLayer = layer(
     name: "Raft", dependencies: ["Basics", "LogFormat", nioCore, collections],
     swiftSettings: hotSettings),
   .target(
-    name: "ReplicatedState", dependencies: ["Basics", "LogFormat", nioCore], swiftSettings: hotSettings),
+    name: "ReplicatedState", dependencies: ["Basics", "LogFormat", nioCore]),
   .target(
     name: "GroupProtocols",
     dependencies: ["Basics", "KafkaProtocol", "LogFormat", "PlantedFaults", "ReplicatedState", nioCore, heap]),
@@ -488,7 +488,7 @@ let programLibraries: [Target] = [
       "TraceExport", "ConfigFiles", "HTTPServing",
       "GroupProtocols", "KafkaProtocol", crypto, x509,
       argumentParser, logging, metrics, tracing, serviceLifecycle, unixSignals, hummingbird, yams,
-    ], swiftSettings: hotSettings),
+    ]),
 ]
 
 /// The code that ships, under seeded faults in virtual time.
