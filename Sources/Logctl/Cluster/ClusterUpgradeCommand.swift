@@ -64,7 +64,7 @@ struct ClusterUpgrade {
         })
   }
 
-  /// What to say if there is no newer version.
+  /// The message for a cluster that no member could raise any further.
   var withoutTarget: String {
     let present = self.versions.present
     let older = self.versions.members.filter { $0.supported ?? present < present }.map(\.identity.name)
