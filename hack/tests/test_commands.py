@@ -78,7 +78,7 @@ def test_make_test_installs_and_builds_its_share_and_stops_at_a_broken_build():
 
 def test_make_test_system_builds_everything():
     run("make", "test-system", "BUILD_ERROR=stop", passes=False)
-    assert read("calls").startswith("hack/deps\n")
+    assert read("calls") == "hack/deps\nbin/sync\nhack/low-priority hack/quick build --build-tests --only all\n"
     assert read("built") == "all"
 
 
@@ -107,9 +107,10 @@ def test_parts_overlap(names, first, second):
 def test_python_runs_while_the_swift_tests_are_built_and_ends_before_they_begin():
     declare("LogctlTests.A/works")
     Path("test_a.py").write_text(
-        "import pathlib, time\n"
+        "import os, pathlib, time\n"
         "def test_opens():\n"
         "    pathlib.Path('gate').touch()\n"
+        "    assert os.environ['PROGLOG_PROGRAMS'].endswith('/.build/quick/tested')\n"
         "    while 'Logctl' not in pathlib.Path('built').read_text(): time.sleep(0.05)\n"
     )
     output = run("env", "BUILD_WAITS=1", "hack/test", "logctl", "python")
