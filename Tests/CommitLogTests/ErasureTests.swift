@@ -103,6 +103,20 @@ import Testing
     #expect(erasure.problem(isHeld: false, ages: ages(after: days)) == (days < 8 ? nil : "in p, a batch stays"))
   }
 
+  @Test(arguments: [Int64(0), 6, 8])
+  func `What a sweep leaves keeps its deadline if the clock goes back afterwards`(days: Int64) {
+    let left = Erasure.Remainder("p", appended: day(99), found: day(100), reason: "a batch stays")
+    var erasure = Erasure(Self.schedule, erasedBefore: nil, now: day(100))
+    erasure.advance(committed, requested: LogIndex(1), ages: Ages(at: day(100)))
+    erasure.planned(remainingBytes: 0, remainders: [left], by: committed.state)
+    erasure.confirm(by: [("a", Self.clean)], neededFrom: LogIndex(20))
+    var history = ClockHistory()
+    history.run(until: day(100))
+    history.step(to: day(70), hold: nil)
+    let ages = Ages(history, now: day(70 + days), quorum: QuorumTime(ofOnlyVoter: day(70 + days)))
+    #expect(erasure.problem(isHeld: false, ages: ages) == (days < 8 ? nil : "in p, a batch stays"))
+  }
+
   @Test(arguments: [Int64(1), 3]) func `A hold does not use up a sweep's wait for the archive`(daysAfter: Int64) {
     var erasure = Erasure(Self.schedule, erasedBefore: day(96), now: day(100))
     sweep(&erasure, on: 100, left: 1)
